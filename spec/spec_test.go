@@ -146,3 +146,22 @@ func TestNamesOfStepsAreUnique(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the page lists exactly the guards that the specifications mark as assumed.
+func TestThePageListsTheAssumedGuards(t *testing.T) {
+	var assumed, listed []string
+	for _, s := range specifications() {
+		for _, step := range s.Steps {
+			for _, guard := range step.Assumed {
+				assumed = append(assumed, step.Name+"/"+guard.Name)
+			}
+		}
+	}
+	_, section, _ := strings.Cut(read(t, page), "\n## Assumed guards\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, rule := range regexp.MustCompile("`([A-Z]\\w+/[a-z-]+)`").FindAllStringSubmatch(section, -1) {
+		listed = append(listed, rule[1])
+	}
+	require.NotEmpty(t, assumed)
+	require.ElementsMatch(t, assumed, listed)
+}

@@ -140,6 +140,7 @@ func (c Cut) Tentative(r kvop.Range) bool {
 // committedWrites returns the writes in a range that are prepared in a view, and whose transactions
 // are known to have committed.
 func (c Cut) committedWrites(v *RangeView, r kvop.Range) (pending pendingWrites) {
+	var merged []uint64
 	for _, txn := range v.prepared {
 		if !txn.writesIn(r) {
 			continue
@@ -150,7 +151,13 @@ func (c Cut) committedWrites(v *RangeView, r kvop.Range) (pending pendingWrites)
 			if op := kvop.RangeDelete(txn.ops); op != nil {
 				pending.deleted = append(pending.deleted, op.Range())
 			}
+			if v.observer != nil {
+				merged = append(merged, txn.index)
+			}
 		}
+	}
+	if v.observer != nil {
+		v.observer.Listed(c, v, r, merged)
 	}
 	return pending
 }

@@ -1,6 +1,9 @@
 package machine
 
-import "github.com/holdfastdb/holdfast/raft"
+import (
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/raft"
+)
 
 // Observer is notified of what a machine does, so that a test can check each step. It is called on
 // the machine's lane, and may call the machine's Group, Applied, Txns, PendingTxns, Locks and
@@ -13,6 +16,10 @@ type Observer interface {
 	Applied(m *Machine, e *AppliedEntry)
 	// Viewed reports that a View was taken.
 	Viewed(m *Machine)
+	// Listed reports that a cut reads a range from its view v, and adds the writes of the
+	// transactions that the entries at the indexes merged have prepared. It is called on the lane
+	// that reads the cut.
+	Listed(c Cut, v *RangeView, r kvop.Range, merged []uint64)
 }
 
 // AppliedEntry is a log entry and its effect.

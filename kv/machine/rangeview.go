@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 // RangeView is a point-in-time view of a partition for range reads. Unlike a View, it may be taken
@@ -23,6 +24,8 @@ type RangeView struct {
 	// committed are the prepared transactions in other partitions that this partition has decided
 	// to commit.
 	committed []PreparedRef
+	// observer is nil in production.
+	observer *observation
 }
 
 // RangeView returns a view at the applied index, which the caller must close. It must be called on
@@ -36,7 +39,7 @@ func (m *Machine) RangeView(recentBytes int) (*RangeView, error) {
 	if err != nil {
 		return nil, fmt.Errorf("machine: partition %d: take an engine snapshot: %w", m.Group(), err)
 	}
-	v := &RangeView{keys: m.store.keys, snapshot: s, index: m.store.meta.index, versions: *m.restorer.versions}
+	v := &RangeView{keys: m.store.keys, snapshot: s, index: m.store.meta.index, versions: *m.restorer.versions, observer: m.observer}
 	for _, txn := range m.participant.byIndex { // the order does not matter: they write different keys
 		v.prepared = append(v.prepared, txn)
 	}
@@ -46,6 +49,9 @@ func (m *Machine) RangeView(recentBytes int) (*RangeView, error) {
 	m.store.recent.start(v.index, recentBytes)
 	return v, nil
 }
+
+// Group returns the partition of the view.
+func (v *RangeView) Group() raft.GroupID { return v.keys.group }
 
 // Index returns the applied index at which the view was taken.
 func (v *RangeView) Index() uint64 { return v.index }

@@ -82,7 +82,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 		Bootstrapping: n.control.Upgrader.Bootstrapping, LeaderRead: n.checks.read,
 	}
 	if deps.Observer != nil {
-		frontDeps.Observer = deps.Observer.Transactions()
+		frontDeps.Observer = deps.Observer.Requests()
 	}
 	n.front = front.New(front.Config{
 		ID: cfg.ID, OnlyGroup: cfg.onlyGroup(), Limits: cfg.Limits, Large: cfg.Large, Seed: deps.Seed,

@@ -168,7 +168,7 @@ func (l *lifecycle) open(g *group, id raft.ReplicaID, restored raft.Restored) er
 	cfg := l.cfg.replicaConfig(g.id, id, seed)
 	if deps.Observer != nil {
 		cfg.Raft.Observer = deps.Observer.Raft(g.id, id)
-		if o := deps.Observer.Transactions(); o != nil {
+		if o := deps.Observer.Machines(); o != nil {
 			m.Observe(o)
 		}
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node/front"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -13,9 +14,11 @@ type Observer interface {
 	// Written is called for each record of a replica that the log has made durable, in order, and
 	// before the replica learns of it.
 	Written(group raft.GroupID, id raft.ReplicaID, p *raft.Persist)
-	// Transactions returns the observer for two-phase commit, or nil.
-	Transactions() TxnObserver
+	// Machines returns the observer for the state machines, or nil.
+	Machines() machine.Observer
+	// Requests returns the observer for transactions and reads, or nil.
+	Requests() RequestObserver
 }
 
-// TxnObserver is notified of everything on a node that concerns two-phase commit.
-type TxnObserver = front.TxnObserver
+// RequestObserver is notified of the steps that a node takes for transactions and reads.
+type RequestObserver = front.Observer

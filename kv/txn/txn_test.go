@@ -50,6 +50,7 @@ func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 		}
 	}
 	delete(steps, "ReadPartition") // the world takes no cluster snapshots
+	delete(steps, "ListPart")      // and lists nothing
 	for step, n := range steps {
 		require.Positive(t, n, "step %s never occurred", step)
 	}

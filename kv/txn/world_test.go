@@ -306,6 +306,13 @@ func (c *client) step() {
 
 // Written implements replica.Writer.
 func (c *client) Written(res *machine.Result) {
+	id := machine.TxnID{Coordinator: raft.GroupID(c.coordinator + 1), Session: c.w.partitions[c.coordinator].session, Seq: c.seq}
+	switch res.Status {
+	case machine.StatusOK:
+		c.w.checker.AnsweredCommitted(id, res.ResultIndex)
+	case machine.StatusAborted:
+		c.w.checker.AnsweredAborted(id)
+	}
 	if c.res == nil {
 		c.res, c.returned = res, c.w.now
 	}

@@ -30,12 +30,42 @@ var accepted = []struct {
 		"EnterTerm": 2, "StartAttempt": 1, "Prepare": 1, "ReceiveVote": 1, "ProposeCommit": 1, "Commit": 1, "WriteKey": 1,
 		"SendCommit": 2, "CommitPrepared": 1, "AcknowledgeCommit": 2, "Forget": 1, "ReadPartition": 1,
 	}},
+	{"a response to a commit, and its repetition", func(r *rig) {
+		part := r.commit(first)
+		r.AnsweredCommitted(r.id, part.Decision)
+		r.complete(part)
+		r.AnsweredCommitted(r.id, part.Decision)
+		r.AnsweredCommitted(machine.TxnID{Coordinator: coordinatorID, Seq: 7}, 1) // within one partition
+	}, map[string]int64{"AnswerCommitted": 2}},
+	{"lists of each stage of a commit, which are read after its end", func(r *rig) {
+		cuts := []machine.Cut{r.cut()}
+		part := r.propose(first)
+		cuts = append(cuts, r.cut(), r.cut()[1:])
+		part.Decision = r.decide(first, machine.StatusOK, part).Index
+		cuts = append(cuts, r.cut())
+		r.CommitSent(part)
+		r.finish(part)
+		cuts = append(cuts, r.cut())
+		r.complete(part)
+		for _, cut := range append(cuts, r.cut()) {
+			r.list(cut...)
+		}
+	}, map[string]int64{"ListPart": 4}},
+	{"a list is validated on a replica that lacks a later write", func(r *rig) {
+		index := r.apply(participantID, plain(put("a"))).Index
+		r.apply(participantID, plain(put("z")))
+		lagging := r.newReplica(participantID)
+		r.replay(lagging, r.logs[participantID]...)
+		r.apply(participantID, plain(put("a")))
+		r.RangeValidated(lagging, kvop.PrefixRange([]byte("a")), index)
+	}, nil},
 	{"a decision to abort", func(r *rig) {
 		r.prepare(first)
 		r.decide(first, machine.StatusConditionFailed)
+		r.AnsweredAborted(r.id)
 		r.AbortSent(r.id, first)
 		r.drop(first, 0)
-	}, map[string]int64{"Abort": 1, "SendAbort": 1, "AbortPrepared": 1, "Commit": 0}},
+	}, map[string]int64{"Abort": 1, "AnswerAborted": 1, "SendAbort": 1, "AbortPrepared": 1, "Commit": 0}},
 	{"a refused commit, and a late abort of its attempt", func(r *rig) {
 		r.propose(first)
 		r.CommitDropped(r.id, first, replica.Overloaded)

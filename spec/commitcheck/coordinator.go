@@ -90,3 +90,19 @@ func (c *Checker) takeForPart(s step, ref machine.PreparedRef) {
 	entry := entryValue(ref.Group, ref.Index)
 	c.take(s, subject{partition: ref.Group, part: entry}, entry)
 }
+
+// AnsweredCommitted reports that a client is told that the entry at index has committed its
+// transaction. A transaction within one partition takes no step.
+func (c *Checker) AnsweredCommitted(id machine.TxnID, index uint64) {
+	if t := c.byID[id]; t != nil && t.participants != nil {
+		c.take(answerCommitted, subject{partition: id.Coordinator, index: index, txn: t}, t.value, interp.Value(index))
+	}
+}
+
+// AnsweredAborted reports that a client is told that a condition of its transaction has failed, or
+// that the transaction was aborted. A transaction within one partition takes no step.
+func (c *Checker) AnsweredAborted(id machine.TxnID) {
+	if t := c.byID[id]; t != nil && t.participants != nil {
+		c.take(answerAborted, subject{partition: id.Coordinator, txn: t}, t.value)
+	}
+}

@@ -14,6 +14,9 @@
 // A read is checked if no part was prepared or released in its partition after the applied index of
 // the replica that serves it, because the specification has only the newest locks.
 //
+// A list is checked against the history instead: the specification knows the entries that have
+// decided, written and forgotten each part, and so what each view of a cut has.
+//
 // A Checker is deterministic and not safe for concurrent use.
 //
 // Invariants:

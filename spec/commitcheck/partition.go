@@ -24,12 +24,14 @@ type partition struct {
 	locksChanged uint64
 	// history has the state after each entry that changed prepared or recorded.
 	history []txnState
+	// writes has the indexes of the entries that have written each key, in ascending order.
+	writes map[string][]uint64
 }
 
 func (c *Checker) partition(id raft.GroupID) *partition {
 	p := c.partitions[id]
 	if p == nil {
-		p = &partition{id: id, history: []txnState{{}}}
+		p = &partition{id: id, history: []txnState{{}}, writes: map[string][]uint64{}}
 		c.partitions[id] = p
 	}
 	return p
@@ -109,7 +111,7 @@ func (a *application) releaseParts() {
 		switch {
 		case a.is(machine.CmdCommitPrepared):
 			a.finished = old
-			a.take(commitPrepared, about, old.entry)
+			a.take(commitPrepared, about, old.entry, interp.Value(p.applied))
 			a.requireWrites(old, about)
 		case a.is(machine.CmdPrepare):
 			a.take(replacePrepared, about, old.entry, attempt)
@@ -139,7 +141,7 @@ func (a *application) forgetParts() {
 		}
 		about := a.about()
 		about.part = entryValue(ref.Group, ref.Index)
-		a.take(forget, about, about.part)
+		a.take(forget, about, about.part, interp.Value(about.index))
 		a.changed = true
 		return true
 	})
@@ -178,7 +180,7 @@ func (a *application) decide() {
 		return
 	}
 	p, t, attempt := a.partition, about.txn, attemptValue(about.attempt)
-	a.take(commit, about, t.value, attempt)
+	a.take(commit, about, t.value, attempt, interp.Value(p.applied))
 	for _, participant := range t.participants {
 		vote := a.state.Get(a.program.vote, t.value, attempt, participant)
 		p.recorded = append(p.recorded, machine.PreparedRef{Group: partitionOf(vote), Index: indexOf(vote), Decision: p.applied})
@@ -233,9 +235,11 @@ func (a *application) readKeys() {
 func (a *application) writeKeys() {
 	about := a.about()
 	for _, about.key = range a.Written {
-		key := a.partition.cover(string(about.key))
+		name := string(about.key)
+		a.partition.writes[name] = append(a.partition.writes[name], about.index)
+		key := a.partition.cover(name)
 		if a.finished != nil {
-			a.finished.cover(string(about.key), key)
+			a.finished.cover(name, key)
 		}
 		switch {
 		case a.finished != nil && a.finished.writes(key):

@@ -20,6 +20,8 @@ const (
 	commit
 	abort
 	learnCommitFailed
+	answerCommitted
+	answerAborted
 	sendCommit
 	commitPrepared
 	acknowledgeCommit
@@ -31,6 +33,7 @@ const (
 	writeKey
 	readKey
 	readPartition
+	listPart
 	numSteps
 )
 
@@ -40,7 +43,7 @@ var stepNames = [numSteps]string{
 	learnCommitFailed: "LearnCommitFailed", sendCommit: "SendCommit", commitPrepared: "CommitPrepared",
 	acknowledgeCommit: "AcknowledgeCommit", forget: "Forget", sendAbort: "SendAbort", rejectQuery: "RejectQuery",
 	sendAbortPart: "SendAbortPart", abortPrepared: "AbortPrepared", writeKey: "WriteKey", readKey: "ReadKey",
-	readPartition: "ReadPartition",
+	readPartition: "ReadPartition", listPart: "ListPart", answerCommitted: "AnswerCommitted", answerAborted: "AnswerAborted",
 }
 
 // Program is the compiled specification. It is immutable, so checkers can share it.

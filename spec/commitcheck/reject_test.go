@@ -23,10 +23,53 @@ var rejected = map[string]func(r *rig){
 		r.tamper = func(e *machine.AppliedEntry) { e.Result.Term = 1 }
 		r.apply(coordinatorID, plain(get("x")))
 	},
-	"StartAttempt/earlier-terms-applied": func(r *rig) { r.PrepareSent(r.id, newTerm) },
-	"StartAttempt/not-committed":         func(r *rig) { r.commit(first); r.elect(); r.PrepareSent(r.id, newTerm) },
-	"StartAttempt/no-commit-in-doubt":    func(r *rig) { r.propose(first); r.PrepareSent(r.id, second) },
-	"StartAttempt/attempts-increase":     func(r *rig) { r.PrepareSent(r.id, second); r.PrepareSent(r.id, first) },
+	"StartAttempt/earlier-terms-applied":            func(r *rig) { r.PrepareSent(r.id, newTerm) },
+	"StartAttempt/not-committed":                    func(r *rig) { r.commit(first); r.elect(); r.PrepareSent(r.id, newTerm) },
+	"StartAttempt/no-commit-in-doubt":               func(r *rig) { r.propose(first); r.PrepareSent(r.id, second) },
+	"StartAttempt/attempts-increase":                func(r *rig) { r.PrepareSent(r.id, second); r.PrepareSent(r.id, first) },
+	"AnswerCommitted/is-committed":                  func(r *rig) { r.propose(first); r.AnsweredCommitted(r.id, 0) },
+	"AnswerCommitted/is-committed by another entry": func(r *rig) { r.AnsweredCommitted(r.id, r.commit(first).Decision-1) },
+	"AnswerAborted/is-aborted":                      func(r *rig) { r.prepare(first); r.AnsweredAborted(r.id) },
+	"AnswerAborted/is-aborted after a commit":       func(r *rig) { r.commit(first); r.AnsweredAborted(r.id) },
+	"ListPart/one-instant with a decision but no part": func(r *rig) {
+		early := r.cutView(participantID)
+		r.commit(first)
+		r.list(r.cutView(coordinatorID), early)
+	},
+	"ListPart/one-instant with a write but no decision": func(r *rig) {
+		early := r.cutView(coordinatorID)
+		r.complete(r.commit(first))
+		r.list(early, r.cutView(participantID))
+	},
+	"ListPart/one-instant with neither a record nor a write": func(r *rig) {
+		part := r.commit(first)
+		early := r.cutView(participantID)
+		r.complete(part)
+		r.list(r.cutView(coordinatorID), early)
+	},
+	"ListPart/merges-recorded-parts but omits one": func(r *rig) {
+		r.commit(first)
+		cut := r.cut()
+		r.Listed(cut, cut[1], kvop.Range{}, nil)
+	},
+	"ListPart/merges-recorded-parts and an undecided one": func(r *rig) {
+		part := r.prepare(first)
+		cut := r.cut()
+		r.Listed(cut, cut[1], kvop.Range{}, []uint64{part.Index})
+	},
+	"State/tentative": func(r *rig) {
+		early := r.cutView(participantID) // A cut of this view knows no prepared part.
+		r.prepare(first)
+		r.Listed(machine.Cut{early}, r.cutView(participantID), kvop.Range{}, nil)
+	},
+	"State/unchanged": func(r *rig) {
+		index := r.apply(participantID, plain(put("a"))).Index
+		r.apply(participantID, plain(put("ab")))
+		r.RangeValidated(r.machines[participantID], kvop.PrefixRange([]byte("a")), index)
+	},
+	"ReadKey/not-write-locked in the validation of a list": func(r *rig) {
+		r.RangeValidated(r.machines[participantID], kvop.Range{}, r.prepare(first).Index)
+	},
 	"Prepare/keys-not-write-locked": func(r *rig) {
 		r.prepare(first)
 		r.tamper = succeed

@@ -187,3 +187,22 @@ func (r *rig) view(g raft.GroupID) {
 	require.NoError(r.t, err)
 	require.NoError(r.t, v.Close())
 }
+
+// cutView returns a view of a partition for a cut.
+func (r *rig) cutView(g raft.GroupID) *machine.RangeView {
+	v, err := r.machines[g].RangeView(1 << 10)
+	require.NoError(r.t, err)
+	r.t.Cleanup(func() { require.NoError(r.t, v.Close()) })
+	return v
+}
+
+// cut returns the current state of both partitions.
+func (r *rig) cut() machine.Cut {
+	return machine.Cut{r.cutView(coordinatorID), r.cutView(participantID)}
+}
+
+// list reads all keys from the views of a cut.
+func (r *rig) list(views ...*machine.RangeView) {
+	_, _, err := machine.Cut(views).Page(machine.RangeQuery{Limit: 100, Bytes: 1 << 10})
+	require.NoError(r.t, err)
+}

@@ -53,6 +53,11 @@ func (p *partition) expected() txnState {
 	return s
 }
 
+// since returns the partition's state after the entry at index, followed by all later states.
+func (p *partition) since(index uint64) []txnState {
+	return p.history[sort.Search(len(p.history), func(i int) bool { return p.history[i].index > index })-1:]
+}
+
 // Loaded implements machine.Observer.
 func (c *Checker) Loaded(m *machine.Machine) {
 	actual := stateOf(m)
@@ -66,7 +71,7 @@ func (c *Checker) compare(p *partition, m *machine.Machine, actual *txnState) {
 		c.reject("State/"+rule, subject{partition: p.id, index: actual.index},
 			fmt.Sprintf("replica %d has the %s %+v, but the specification has %+v", m.Owner(), what, has, want))
 	}
-	want := &p.history[sort.Search(len(p.history), func(i int) bool { return p.history[i].index > actual.index })-1]
+	want := &p.since(actual.index)[0]
 	switch {
 	case actual.index > p.applied:
 		differs("applied-index", "applied index", actual.index, p.applied)

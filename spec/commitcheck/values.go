@@ -163,6 +163,18 @@ func (p *part) usedKeys() []interp.Value { return append(slices.Clip(p.keys), p.
 
 func (p *part) writes(key interp.Value) bool { return slices.Contains(p.written, key) }
 
+// writesIn reports whether the part writes a key in a range.
+func (p *part) writesIn(r kvop.Range) bool {
+	for i, name := range p.names {
+		if p.writes(p.keys[i]) && r.Contains([]byte(name)) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.ranges, func(l machine.RangeLock) bool {
+		return l.Exclusive && r.Overlaps(kvop.Range{From: []byte(l.From), To: []byte(l.To)})
+	})
+}
+
 func changesKey(op *kvop.Op) bool {
 	return op.Kind == kvop.Put || op.Kind == kvop.LeasedPut || op.Kind == kvop.Delete || op.Kind == kvop.Increment
 }
@@ -191,6 +203,7 @@ func (c *Checker) background() interp.Background {
 			},
 			"none":        func(_, _, _ interp.Value) interp.Value { return none },
 			"partitionOf": func(e, _, _ interp.Value) interp.Value { return interp.Value(partitionOf(e)) },
+			"indexOf":     func(e, _, _ interp.Value) interp.Value { return interp.Value(indexOf(e)) },
 			"txnOf":       func(e, _, _ interp.Value) interp.Value { return content(e).txn.value },
 			"attemptOf":   func(e, _, _ interp.Value) interp.Value { return attemptValue(content(e).Attempt) },
 			"uses":        func(e, k, _ interp.Value) interp.Value { return interp.Bool(content(e).uses(k)) },

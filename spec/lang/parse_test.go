@@ -39,6 +39,8 @@ var mistakes = [][2]string{
 	{"(step S () (need g true))", "(need ...) is not a clause of a step"},
 	{"(step S () (guard true))", "expected (guard NAME FORMULA)"},
 	{"(step S () (guard g true false))", "expected (guard NAME FORMULA)"},
+	{"(step S () (assume true))", "expected (assume NAME FORMULA)"},
+	{"(step S () (guard g true) (assume g true))", "g is already declared"},
 	{"(step S () (ensure e))", "expected (ensure NAME"},
 	{"(step S () (use))", "expected (use LEMMA"},
 	{"(step S () (set (count) 1))", "expected (set (VARIABLE"},

@@ -102,9 +102,11 @@ type Induction struct {
 
 // Step is a transition. It is possible if all guards hold, and makes all assignments at once.
 type Step struct {
-	Name        string
-	Params      []*Local
-	Guards      []*Formula
+	Name   string
+	Params []*Local
+	Guards []*Formula
+	// Assumed are those guards that the code does not evaluate, but relies on.
+	Assumed     []*Formula
 	Uses        []Instance
 	Assignments []Assignment
 	Ensures     []*Claim

@@ -15,6 +15,9 @@ func (p *parser) step(e *sexpr) {
 		switch clause.head() {
 		case "guard":
 			s.Guards = append(s.Guards, p.guard(s, clause))
+		case "assume":
+			g := p.guard(s, clause)
+			s.Guards, s.Assumed = append(s.Guards, g), append(s.Assumed, g)
 		case "use":
 			s.Uses = append(s.Uses, p.use(s.Params, clause))
 		case "set":
@@ -22,14 +25,14 @@ func (p *parser) step(e *sexpr) {
 		case "ensure":
 			s.Ensures = append(s.Ensures, p.ensure(s, clause))
 		default:
-			fail(clause.line, "%s is not a clause of a step: use guard, use, set or ensure", clause.describe())
+			fail(clause.line, "%s is not a clause of a step: use guard, assume, use, set or ensure", clause.describe())
 		}
 	}
 	p.spec.Steps = append(p.spec.Steps, s)
 }
 
 func (p *parser) guard(s *Step, e *sexpr) *Formula {
-	e.expect(len(e.list) == 3, "(guard NAME FORMULA)")
+	e.expect(len(e.list) == 3, "("+e.head()+" NAME FORMULA)")
 	g := &Formula{Name: p.declare("guard of "+s.Name, e.list[1]), Body: p.term(s.Params, e.list[2], Bool)}
 	checkExecutable(g.Body, "the guard "+g.Name)
 	return g

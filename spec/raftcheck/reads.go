@@ -13,6 +13,9 @@ type reads struct {
 	// clients are the numbers of clients' reads. The first granted of them have a read index.
 	clients []interp.Value
 	granted int
+	// cuts are the numbers of the cuts that wait for a grant, and lists those of the lists that
+	// wait for the grant of a cut.
+	cuts, lists []interp.Value
 }
 
 // coreRead is a call of Raft.Read.
@@ -72,6 +75,7 @@ func (r *Replica) grantOwnReads(e *raft.Event) {
 	for _, id := range e.ReadIDs {
 		if at := r.reads.find(id); at >= 0 {
 			r.grant(r.reads.core[at:at+1], e.Index, e)
+			r.grantCuts(r.reads.core[at].number, e)
 		}
 	}
 }
@@ -165,6 +169,8 @@ func (read Read) End() {
 			s.granted--
 		}
 	}
+	isRead := func(number interp.Value) bool { return number == read.number }
+	s.cuts, s.lists = slices.DeleteFunc(s.cuts, isRead), slices.DeleteFunc(s.lists, isRead)
 	read.replica.forgetRead(read.number)
 }
 
@@ -173,7 +179,7 @@ func (r *Replica) forgetReads() {
 	for _, read := range r.reads.core {
 		r.forgetRead(read.number)
 	}
-	for _, number := range r.reads.clients {
+	for _, number := range slices.Concat(r.reads.clients, r.reads.cuts, r.reads.lists) {
 		r.forgetRead(number)
 	}
 	r.reads = reads{}

@@ -106,6 +106,7 @@ var breaches = map[string]func(a, b, c *actor){
 	"State/role":          func(_, b, _ *actor) { b.role = raft.Leader; b.submit() },
 	"State/log":           func(_, b, _ *actor) { b.log = nil; b.submit() },
 	"State/configuration": func(_, b, _ *actor) { b.members = configOf(ids(1, 2, 3), ids(1, 2)).Members; b.submit() },
+	"State/cut":           func(a, _, _ *actor) { a.BeginCut().Show(2) },
 	"State/founders":      func(_, _, c *actor) { c.voters = ids(2, 3); c.restart(0, 0, nil) },
 }
 

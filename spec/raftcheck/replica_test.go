@@ -2,6 +2,7 @@ package raftcheck_test
 
 import (
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -146,4 +147,52 @@ func TestALeaseServesAReadThatBeganBeforeTheNextElection(t *testing.T) {
 	s.a.returnGrant(1, 1)
 	require.Nil(t, s.Rejection())
 	require.EqualValues(t, 1, taken(s.Group)["GrantLeaseRead"])
+}
+
+// Goal: a list may show the commit index of a cut that began after it, even if the core grants a
+// later index, but nothing older, and nothing that no quorum has confirmed (NODE-26).
+func TestAListNeedsAConfirmedCut(t *testing.T) {
+	commit := func(s *cast) {
+		s.a.propose("x")
+		s.a.replicate(s.b)
+		s.a.advance(s.a.commit+1, 1, 2)
+	}
+	for rule, run := range map[string]func(*cast){
+		"": func(s *cast) {
+			list, cut := s.a.BeginList(), s.a.BeginCut()
+			commit(s)
+			s.a.confirmedRead(1, s.b)
+			cut.Serve(1)
+			cut.Show(1)
+			list.Serve(1)
+		},
+		"ServeRead/read-index-applied": func(s *cast) {
+			commit(s)
+			cut := s.a.BeginCut()
+			s.a.confirmedRead(1, s.b)
+			cut.Serve(1)
+		},
+		"ServeRead/has-read-index of an earlier confirmation": func(s *cast) {
+			s.a.read(1)
+			cut := s.a.BeginCut()
+			s.b.answerHeartbeat()
+			s.a.grantRead(1, 1, 1, 2)
+			cut.Serve(1)
+		},
+		"ServeRead/has-read-index of an earlier cut": func(s *cast) {
+			s.a.BeginCut()
+			list := s.a.BeginList()
+			s.a.confirmedRead(1, s.b)
+			list.Serve(1)
+		},
+	} {
+		s := newLedCast()
+		run(s)
+		if want, _, _ := strings.Cut(rule, " "); want != "" {
+			requireRejected(t, want, s.Group)
+			continue
+		}
+		require.Nil(t, s.Rejection())
+		require.EqualValues(t, 2, taken(s.Group)["ServeRead"])
+	}
 }

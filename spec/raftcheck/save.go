@@ -107,6 +107,7 @@ func (r *Replica) save(w []interp.Value) []interp.Value {
 	for _, c := range r.reads.core {
 		w = append(w, interp.Value(c.id), c.number, interp.Value(c.nonce))
 	}
+	w = appendList(appendList(w, r.reads.cuts), r.reads.lists)
 	return append(appendList(w, r.reads.clients), interp.Value(r.reads.granted))
 }
 
@@ -119,6 +120,8 @@ func (r *Replica) load(value replicaValue, in *reader) {
 	for range in.next() {
 		r.reads.core = append(r.reads.core, coreRead{id: uint64(in.next()), number: in.next(), nonce: uint64(in.next())})
 	}
+	r.reads.cuts = append(r.reads.cuts, in.list()...)
+	r.reads.lists = append(r.reads.lists, in.list()...)
 	r.reads.clients = append(r.reads.clients, in.list()...)
 	r.reads.granted = int(in.next())
 }

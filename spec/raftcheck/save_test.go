@@ -24,7 +24,7 @@ func TestSaveKnowsEveryField(t *testing.T) {
 		reflect.TypeFor[Replica]():      {"group", "id", "value", "started", "wasVoter", "learned", "disk", "reads"},
 		reflect.TypeFor[disk]():         {"log", "pending"},
 		reflect.TypeFor[pendingWrite](): {"seq", "stays"},
-		reflect.TypeFor[reads]():        {"core", "clients", "granted"},
+		reflect.TypeFor[reads]():        {"core", "clients", "granted", "cuts", "lists"},
 		reflect.TypeFor[coreRead]():     {"id", "number", "nonce"},
 		reflect.TypeFor[entry]():        {"term", "hash"},
 		reflect.TypeFor[config]():       {"newVoters", "oldVoters"},

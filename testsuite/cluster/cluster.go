@@ -35,9 +35,9 @@ type Watcher interface {
 	Answering(m *Member, group raft.GroupID, index uint64)
 	// Sending is called before a node's message leaves it.
 	Sending(m *Member, to env.NodeID, channel env.Channel, payload []byte)
-	// Reading is called when a linearizable read or scan of a group reaches a node; answered is
+	// Requested is called when a client's request reaches a node. answered, unless it is nil, is
 	// called with the node's response.
-	Reading(m *Member, group raft.GroupID) (answered func(*kvpb.Response))
+	Requested(m *Member, req *kvpb.Request) (answered func(*kvpb.Response))
 	// Observer returns the observer for a node that starts, or nil.
 	Observer() node.Observer
 }

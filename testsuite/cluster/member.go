@@ -31,15 +31,14 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 		panic("cluster: a client sent bytes that do not decode")
 	}
 	for _, req := range batch.Requests {
-		answered := func(*kvpb.Response) {}
-		if (req.Kind == kvpb.RequestKind_READ || req.Kind == kvpb.RequestKind_SCAN) && !req.Stale {
-			answered = m.cluster.watcher.Reading(m, raft.GroupID(req.Partition))
-		}
+		answered := m.cluster.watcher.Requested(m, req)
 		m.Request(req, func(resp *kvpb.Response) {
 			if req.Kind == kvpb.RequestKind_WRITE && resp.Code == kvpb.Code_OK {
 				m.cluster.watcher.Answering(m, raft.GroupID(resp.Partition), resp.Index)
 			}
-			answered(resp)
+			if answered != nil {
+				answered(resp)
+			}
 			if t := m.cluster.traffic; t != nil {
 				t.Responding(m, from, req, resp)
 			}

@@ -17,12 +17,12 @@ import (
 // blind is a watcher that sees nothing.
 type blind struct{}
 
-func (blind) Recovered(*Member)                                  {}
-func (blind) AfterTurn(*Member)                                  {}
-func (blind) Answering(*Member, raft.GroupID, uint64)            {}
-func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)   {}
-func (blind) Reading(*Member, raft.GroupID) func(*kvpb.Response) { return func(*kvpb.Response) {} }
-func (blind) Observer() node.Observer                            { return nil }
+func (blind) Recovered(*Member)                                     {}
+func (blind) AfterTurn(*Member)                                     {}
+func (blind) Answering(*Member, raft.GroupID, uint64)               {}
+func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)      {}
+func (blind) Requested(*Member, *kvpb.Request) func(*kvpb.Response) { return nil }
+func (blind) Observer() node.Observer                               { return nil }
 
 // start starts one node with quirks, which lasts for ten seconds.
 func start(t *testing.T, q plan.Quirks) (*netsim.World, *Cluster, *host) {

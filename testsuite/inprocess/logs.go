@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -60,8 +61,11 @@ type logObserver struct {
 	replica replicaID
 }
 
-// Transactions implements node.Observer.
-func (*logObserver) Transactions() node.TxnObserver { return nil }
+// Machines implements node.Observer.
+func (*logObserver) Machines() machine.Observer { return nil }
+
+// Requests implements node.Observer.
+func (*logObserver) Requests() node.RequestObserver { return nil }
 
 // Raft implements node.Observer.
 func (o *logObserver) Raft(group raft.GroupID, id raft.ReplicaID) raft.Observer {

@@ -61,9 +61,10 @@ func (c *Classification) validate() error {
 // coordinator of transactions.
 var classifiedPackages = []string{"raft", "kv/node", "kv/replica", "kv/watch", "kv/wal", "kv/txn"}
 
-// needsClassification reports whether the mutant may be a safety bug of Raft or of transactions.
+// needsClassification reports whether the mutant may be a safety bug of Raft, of transactions or of
+// lists.
 func (m *Mutant) needsClassification() bool {
-	return strings.HasPrefix(m.ID, "TXN-") || slices.ContainsFunc(m.Edits, func(e overlay.Edit) bool {
+	return strings.HasPrefix(m.ID, "TXN-") || strings.HasPrefix(m.ID, "LIST-") || slices.ContainsFunc(m.Edits, func(e overlay.Edit) bool {
 		return slices.ContainsFunc(classifiedPackages, func(p string) bool { return strings.HasPrefix(e.Package+"/", p+"/") })
 	})
 }

@@ -4,9 +4,12 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/commitcheck"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
 // commitProgram is compiled on first use, so that servers do not pay for it.
@@ -19,8 +22,28 @@ func newCommitChecker(o *Oracle) *commitcheck.Checker {
 	})
 }
 
-// Transactions implements node.Observer.
-func (s *specification) Transactions() node.TxnObserver { return s }
+// Machines implements node.Observer.
+func (s *specification) Machines() machine.Observer { return s }
+
+// Requests implements node.Observer.
+func (s *specification) Requests() node.RequestObserver { return s }
+
+// followTxn takes the steps for the response to a TXN, if that states an outcome.
+func (s *specification) followTxn(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+	if s == nil {
+		return nil
+	}
+	id := machine.TxnID{Coordinator: raft.GroupID(req.Partition), Session: req.Session, Seq: req.Seq}
+	return func(resp *kvpb.Response) {
+		switch resp.Code {
+		case kvpb.Code_OK:
+			s.AnsweredCommitted(id, resp.Index)
+			s.answering(m, id.Coordinator, resp.Index)
+		case kvpb.Code_CONDITION_FAILED, kvpb.Code_ABORTED:
+			s.AnsweredAborted(id)
+		}
+	}
+}
 
 // Applied implements machine.Observer. An applied entry concerns both specifications.
 func (s *specification) Applied(m *machine.Machine, e *machine.AppliedEntry) {

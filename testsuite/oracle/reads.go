@@ -13,11 +13,24 @@ import (
 // another client wrote the same key at just that time.
 const ReadIndex = "read-index"
 
-// Reading implements cluster.Watcher: it follows a read from its request to its response.
-func (o *Oracle) Reading(m *cluster.Member, group raft.GroupID) (answered func(*kvpb.Response)) {
-	rep := m.Replica(group)
-	if rep == nil {
-		return func(*kvpb.Response) {}
+// Requested implements cluster.Watcher: it follows linearizable reads, lists and transactions from
+// their request to their response.
+func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+	switch req.Kind {
+	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN:
+		return o.followRead(m, req)
+	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_CHECK:
+		return o.specification.followList(m, req)
+	case kvpb.RequestKind_TXN:
+		return o.specification.followTxn(m, req)
+	}
+	return nil
+}
+
+func (o *Oracle) followRead(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+	rep := m.Replica(raft.GroupID(req.Partition))
+	if rep == nil || req.Stale {
+		return nil
 	}
 	counter := ""
 	switch {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/raft"
@@ -31,8 +32,12 @@ var raftProgram = sync.OnceValue(raftcheck.Compile)
 type specification struct {
 	oracle *Oracle
 	groups map[raft.GroupID]*raftcheck.Group
-	// Checker follows two-phase commit, and makes specification a node.TxnObserver.
+	// Checker follows two-phase commit. It has most methods of machine.Observer and
+	// node.RequestObserver.
 	*commitcheck.Checker
+	// checkedAt has, for each RANGE_CHECK in progress, the applied index at which each partition
+	// has found the range unchanged.
+	checkedAt map[*kvpb.Request]map[raft.GroupID]uint64
 }
 
 // newSpecification returns nil if the oracle is muted, so that it then costs nothing.
@@ -40,7 +45,10 @@ func newSpecification(o *Oracle) *specification {
 	if o.Mute != nil && o.Mute(Specification) {
 		return nil
 	}
-	return &specification{oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, Checker: newCommitChecker(o)}
+	return &specification{
+		oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, Checker: newCommitChecker(o),
+		checkedAt: map[*kvpb.Request]map[raft.GroupID]uint64{},
+	}
 }
 
 // Observer implements cluster.Watcher.

@@ -3,6 +3,7 @@ package rules
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -123,11 +124,18 @@ func (o *observer) Written(group raft.GroupID, id raft.ReplicaID, p *raft.Persis
 	}
 }
 
-func (o *observer) Transactions() node.TxnObserver {
+func (o *observer) Machines() machine.Observer {
 	if o.next == nil {
 		return nil
 	}
-	return o.next.Transactions()
+	return o.next.Machines()
+}
+
+func (o *observer) Requests() node.RequestObserver {
+	if o.next == nil {
+		return nil
+	}
+	return o.next.Requests()
 }
 
 type raftObserver struct {

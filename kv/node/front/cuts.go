@@ -43,6 +43,8 @@ type cut struct {
 	elsewhere []*kvpb.RoutingPartition
 	state     machine.Cut
 	refs      int
+	// observer is nil in production.
+	observer CutObserver
 }
 
 // cutFailure is the reason why a cut could not be taken.
@@ -73,6 +75,9 @@ func (c *cutter) take(led []*replica.Replica, elsewhere []*kvpb.RoutingPartition
 	t := &cutTaking{cutter: c, done: done, waiting: 1, cut: &cut{
 		views: make([]*sharedView, len(led)), indexes: make([]uint64, len(led)), elsewhere: elsewhere, refs: 1,
 	}}
+	if c.Observer != nil {
+		t.cut.observer = c.Observer.CutBegan(led)
+	}
 	confirmations := make([]cutConfirmation, len(led))
 	for i, r := range led {
 		t.cut.indexes[i] = r.Raft().Commit()
@@ -109,6 +114,9 @@ func (t *cutTaking) readEnded() {
 		for i, v := range t.cut.views {
 			t.cut.state[i] = v.RangeView
 		}
+	}
+	if t.cut.observer != nil {
+		t.cut.observer.Ended(t.cut.state)
 	}
 	t.done(t.cut, t.failure)
 	t.cutter.release(t.cut)

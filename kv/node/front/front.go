@@ -72,7 +72,7 @@ type Deps struct {
 	// leadership checks.
 	LeaderRead func(r *replica.Replica, reader replica.Reader)
 	// Observer is nil except in the simulation.
-	Observer TxnObserver
+	Observer Observer
 }
 
 // backend holds the configuration and the collaborators. Requests and all parts of the front share

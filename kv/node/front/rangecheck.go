@@ -76,7 +76,7 @@ func (p *partitionCheck) Read(m *machine.Machine) int {
 		return replica.Blocked // the transaction may have committed
 	}
 	if !p.changed && p.check.Observer != nil {
-		p.check.Observer.RangeRead(m, p.check.keys)
+		p.check.Observer.RangeUnchanged(p.check.req, m, p.index)
 	}
 	return 0
 }

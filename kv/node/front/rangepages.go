@@ -130,6 +130,9 @@ func (j *pageJob) Done() {
 // read reads the page. It runs off the event loop.
 func (page *rangePage) read() {
 	args, l, state, r := page.req.Range, &page.cfg.Requests, page.cut.state, rangeOf(page.req)
+	if page.cut.observer != nil {
+		page.cut.observer.PageRead(state)
+	}
 	first := page.req.Kind == kvpb.RequestKind_RANGE
 	if first {
 		page.result.Indexes, page.result.Elsewhere, page.result.Tentative = page.cut.indexes, page.cut.elsewhere, state.Tentative(r)

@@ -5,8 +5,8 @@ source: "package kv/node, NODE-26"
 seeds: 10000
 oracles: [serializability, model]
 specification:
-  class: outside
-  reason: The specifications do not include lists.
+  class: covered
+  rule: ServeRead/has-read-index
 edits:
   - package: kv/node/front
     func: cutter.take

@@ -6,8 +6,8 @@ sharded: true
 seeds: 10000
 oracles: [serializability, model]
 specification:
-  class: outside
-  reason: The specifications do not include lists.
+  class: covered
+  rule: State/cut
 edits:
   - package: kv/node/front
     func: cutter.take

@@ -4,6 +4,9 @@ origin: own
 source: "package kv/machine, MACH-22"
 sharded: true
 oracles: [serializability, model]
+specification:
+  class: covered
+  rule: ListPart/merges-recorded-parts
 edits:
   - package: kv/machine
     func: Cut.committedWrites

@@ -4,6 +4,9 @@ origin: own
 source: "package kv/client/core, CORE-28"
 sharded: true
 oracles: [serializability, model]
+specification:
+  class: covered
+  rule: State/unchanged
 edits:
   - package: kv/machine
     func: recentWrites.record

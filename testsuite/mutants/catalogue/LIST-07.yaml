@@ -5,8 +5,8 @@ source: "package kv/client/core, CORE-28"
 sharded: true
 oracles: [serializability, model]
 specification:
-  class: outside
-  reason: The specifications do not include lists.
+  class: covered
+  rule: ReadKey/not-write-locked
 edits:
   - package: kv/node/front
     func: partitionCheck.Read

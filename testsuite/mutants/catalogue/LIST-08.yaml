@@ -4,8 +4,8 @@ origin: own
 source: "package kv/client/core, CORE-28"
 oracles: [serializability, model]
 specification:
-  class: outside
-  reason: The specifications do not include lists.
+  class: covered
+  rule: State/cut
 edits:
   - package: kv/node/front
     func: pager.readKept

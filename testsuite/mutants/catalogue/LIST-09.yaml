@@ -4,6 +4,9 @@ origin: own
 source: "package kv/client/core, CORE-28"
 sharded: true
 oracles: [lists, model]
+specification:
+  class: outside
+  reason: The specifications do not include the client.
 edits:
   - package: kv/client/core
     func: listRun.merged

@@ -4,8 +4,8 @@ origin: own
 source: "package kv/node, NODE-26"
 oracles: [serializability, model]
 specification:
-  class: outside
-  reason: The specifications do not include lists.
+  class: covered
+  rule: ServeRead/read-index-applied
 edits:
   - package: kv/node/front
     func: cutter.take

@@ -4,6 +4,9 @@ origin: own
 source: "package kv/machine, MACH-22"
 sharded: true
 oracles: [lists, serializability, model]
+specification:
+  class: outside
+  reason: The specifications do not include the keys of a page.
 edits:
   - package: kv/machine
     func: Cut.Page

@@ -1,0 +1,19 @@
+id: TXN-31
+title: a coordinator that does not know whether its commit was executed tells the client that it was aborted
+origin: own
+source: "package txn, TPC-5"
+sharded: true
+oracles: [serializability, model]
+specification:
+  class: covered
+  rule: AnswerAborted/is-aborted
+edits:
+  - package: kv/txn
+    func: coordination.giveUp
+    old: 'w.WriteDropped(why)'
+    new: |
+      if why == replica.Unknown {
+        w.Written(&machine.Result{Status: machine.StatusAborted})
+        continue
+      }
+      w.WriteDropped(why)
