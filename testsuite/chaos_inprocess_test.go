@@ -37,6 +37,7 @@ var scenes = []string{
 	"repeated calls of Lock that kept their token", "places in a queue compared after a repeated Lock", "calls of Lock that gave up",
 	"TTLs compared after a restore", "locks of a backup acquired after its restore", "Store leases ended after a restore",
 	"held locks acquired after a recovery", "watches ended by a node that was cut off", "interrupted writes with an unknown outcome",
+	"model responses checked", "model keys expired",
 }
 
 // checks are the counters of activities that give up at an error, since faults may explain it. If

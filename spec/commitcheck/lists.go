@@ -10,9 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/spec/interp"
 )
 
-// Listed implements machine.Observer. It takes a step for each part that writes in the range, unless
-// the part has ended in all views. Without a view of the coordinator partition there is nothing to
-// look up, and the cut must say so.
+// Listed implements machine.Observer. It takes a step for each part that writes in the range,
+// unless the part has ended in all views. Without a view of the coordinator partition there is
+// nothing to look up, and the cut must say so.
 func (c *Checker) Listed(cut machine.Cut, v *machine.RangeView, r kvop.Range, merged []uint64) {
 	if c.failed {
 		return

@@ -164,7 +164,7 @@ func (a *actor) doOn(ctx context.Context, s *rand.Rand, f frontEnd, op client.Op
 	if !f.supports(&op) {
 		f = goFront{a}
 	}
-	return a.observe(f, &op, func() reply { return f.do(ctx, s, &op) })
+	return a.observe(f, &op, a.predicted(f, op, func() reply { return f.do(ctx, s, &op) }))
 }
 
 // observe calls do, which executes op on f, and records it in the ledger.
@@ -205,7 +205,7 @@ func (a *actor) attempt(ctx context.Context, op client.Op) reply {
 	ctx, cancel := context.WithTimeout(ctx, a.config.RequestTimeout)
 	defer cancel()
 	f := goFront{a}
-	return a.observe(f, &op, func() reply { return f.replyOf(&op)(a.client().Do(ctx, op)) })
+	return a.observe(f, &op, a.predicted(f, op, func() reply { return f.replyOf(&op)(a.client().Do(ctx, op)) }))
 }
 
 // insistOn repeats an idempotent operation until it succeeds.

@@ -68,6 +68,7 @@ func (r *Run) Check() *Result {
 		r.report(v)
 	}
 	r.count("reads checked against the ledger", checked)
+	r.report(r.checkModel(&c.Evidence))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c.Violations = slices.Concat(c.Violations, r.violations)

@@ -18,7 +18,8 @@
 // # Invariants
 //
 //	REAL-1  Every workload of the simulation has a driver.
-//	REAL-2  Calls and returns are ordered by a counter, never by timestamps. A slow machine cannot
-//	        cause a violation: time is used only for lower bounds, such as the life of a key.
+//	REAL-2  Calls and returns are ordered by a counter, not by timestamps. A slow machine cannot
+//	        cause a violation: time is used only for lower bounds, such as the life of a key, and
+//	        for the spans of calls in the sequential model, which a slow machine only widens.
 //	REAL-3  A write counts as failed only if its front end documents the error as "not applied".
 package clients

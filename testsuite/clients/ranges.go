@@ -122,12 +122,16 @@ func (a *actor) list(ctx context.Context, f frontEnd, spec client.ListSpec, keys
 	if store, isStore := f.(storeFront); isStore && spec.MaxBytes == 0 {
 		name, list = "Store.List", func() reply { return store.list(ctx, &spec, nil) }
 	}
+	kept := &a.run.responses
+	begin := kept.now()
 	got := a.counted(name, list)
 	switch got.outcome {
 	case history.Unknown:
 		a.run.violate(OracleOutcomes, "unknown-read", "client %d: the outcome of a list is unknown: %v", a.number, got.err)
 	case history.OK:
-		read.States, read.Return = listedStates(&model.List{Spec: spec, Result: got.Result}, keys), a.run.ledger.Now()
+		l := model.List{Span: model.Span{Client: a.number, Begin: begin, End: kept.now()}, Spec: spec, Result: got.Result}
+		kept.add(func(m *model.Model) { m.RecordList(l) })
+		read.States, read.Return = listedStates(&l, keys), a.run.ledger.Now()
 		a.run.ledger.Add(read)
 	}
 	return got

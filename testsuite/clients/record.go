@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 )
 
 // entry is an operation whose call is recorded in the ledger.
@@ -53,16 +53,13 @@ func (a *actor) enter(front string, op *client.Op) *entry {
 	return e
 }
 
-// minLifetime returns how long a key with a TTL lives at least, if clocks run as fast as the plan
-// or the default of --max-clock-drift allow.
+// fastestClock returns by how many parts per million a clock may run fast, according to the plan or
+// the default of --max-clock-drift.
+func (r *Run) fastestClock() int64 { return max(mixed.FastestClock(r.plan), 10_000) }
+
+// minLifetime returns how long a key with a TTL lives at least.
 func (r *Run) minLifetime(ttl time.Duration) time.Duration {
-	ppm := int64(10_000)
-	for i := range r.plan.Faults {
-		if f := &r.plan.Faults[i]; f.Kind == plan.ClockDrift {
-			ppm = max(ppm, f.Param)
-		}
-	}
-	return time.Duration(float64(ttl) / (1 + float64(ppm)/1e6))
+	return time.Duration(float64(ttl) / (1 + float64(r.fastestClock())/1e6))
 }
 
 // leave records the return of the operation: the fate of its writes, and what it read. A batch

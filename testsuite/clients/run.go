@@ -52,6 +52,9 @@ type Config struct {
 	Upgraded func() bool
 	// Backups makes the run take backups even if its plan has none.
 	Backups bool
+	// Logs returns the committed entries of the cluster, or nil if some are lost. Check calls it
+	// once to compare the responses with the sequential model. It may be nil.
+	Logs func() *Logs
 	// Header is the header of the history. Its Seed is taken from the plan.
 	Header history.Header
 }
@@ -69,9 +72,10 @@ type Run struct {
 	drivers  []driver
 	recorder *history.SyncRecorder
 	// ledger has the writes and reads of all workloads.
-	ledger  ledger.Ledger
-	holders holders
-	serving servingNodes
+	ledger    ledger.Ledger
+	responses responses
+	holders   holders
+	serving   servingNodes
 	// versionBase is the highest known version of the cluster whose backup was restored, or 0.
 	versionBase uint64
 	// planned counts the goroutines that Wait waits for, and background those that may run until
@@ -103,7 +107,7 @@ func Start(ctx context.Context, cfg Config) (*Run, error) {
 func New(ctx context.Context, cfg Config) (*Run, error) {
 	cfg.Scale = cmp.Or(cfg.Scale, 1)
 	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder()}
-	r.ledger.Foreign = isForeign
+	r.ledger.Foreign, r.responses.origin = isForeign, time.Now()
 	r.holders.current, r.holders.newest = map[*holding]bool{}, map[string]*holding{}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	for number := 1; number <= r.plan.AllClients(); number++ {
@@ -170,12 +174,16 @@ func (r *Run) Finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return inParallel(r.drivers, func(d driver) error {
+	err = inParallel(r.drivers, func(d driver) error {
 		if f, ok := d.(follower); ok {
 			return f.catchUp(ctx)
 		}
 		return nil
 	})
+	if err == nil && ctx.Err() == nil {
+		r.responses.finish()
+	}
+	return err
 }
 
 // Close stops the workloads, closes all connections, and waits for the run's goroutines. Check may

@@ -9,6 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/model"
 )
 
 // logCheck watches the records that logs report as durable. Entries with the same index and term
@@ -44,6 +47,8 @@ type durableState struct {
 
 func newLogCheck(r *Run) *Activity {
 	c := &logCheck{run: r, entries: map[entryID]uint64{}, durable: map[replicaID]durableState{}}
+	r.logs = clients.NewLogs(cluster.NodeLimits(r.Plan).Limits)
+	r.Require(model.CounterCommands, "the sequential model checks the logs")
 	r.Cluster.observe = func(p *process) node.Observer { return &logObserver{logCheck: c, process: p} }
 	return &Activity{Monitor: func(ctx context.Context) {
 		<-ctx.Done()
@@ -62,7 +67,22 @@ type logObserver struct {
 }
 
 // Machines implements node.Observer.
-func (*logObserver) Machines() machine.Observer { return nil }
+func (o *logObserver) Machines() machine.Observer { return machineObserver{o.run.logs, o} }
+
+// machineObserver passes the entries that a process applies to the logs for the sequential model.
+type machineObserver struct {
+	*clients.Logs
+	owner *logObserver
+}
+
+// Applied implements machine.Observer.
+func (o machineObserver) Applied(m *machine.Machine, e *machine.AppliedEntry) {
+	o.owner.mu.Lock()
+	defer o.owner.mu.Unlock()
+	if !o.owner.over && o.owner.process.alive.Err() == nil {
+		o.Logs.Applied(m, e)
+	}
+}
 
 // Requests implements node.Observer.
 func (*logObserver) Requests() node.RequestObserver { return nil }

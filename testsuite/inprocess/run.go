@@ -62,6 +62,8 @@ type Run struct {
 	processes, clientMachines atomic.Int64
 	// upgraded is set once the highest feature level is in effect on the whole cluster.
 	upgraded atomic.Bool
+	// logs has the entries that Cluster has applied.
+	logs *clients.Logs
 
 	mu       sync.Mutex
 	clusters []*Cluster

@@ -56,6 +56,7 @@ func (h *Holdfast) Clients(timeouts target.Patience) clients.Config {
 	addresses := h.Addresses()
 	members := addresses[:len(h.initialMembers)]
 	return clients.Config{
+		Logs: h.committedLogs,
 		Connect: func(number int) client.Config {
 			return client.Config{
 				Endpoints: rotated(members, number-1), Seed: uint64(number), RequestTimeout: timeouts.Operation, AttemptTimeout: timeouts.Attempt,

@@ -56,7 +56,7 @@ func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.V
 		due := over && !p.lockedKey(k.name, true, nil)
 		deleted := due
 		if e.Report != nil {
-			deleted = !e.Report.has(k.name)
+			deleted = e.Report.swept(k.name)
 		}
 		switch {
 		case deleted && !s.expires():
@@ -99,6 +99,14 @@ func (p *partition) forgetLeases(reported bool) {
 			delete(p.leases, id)
 		}
 	}
+}
+
+// swept reports whether an entry that only deletes keys has deleted one that existed.
+func (r *Report) swept(key string) bool {
+	if r.Partial {
+		return slices.Contains(r.Written, key)
+	}
+	return !r.has(key)
 }
 
 func (r *Report) has(key string) bool {

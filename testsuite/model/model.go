@@ -14,6 +14,9 @@ import (
 // Oracle is the name under which the model reports violations.
 const Oracle = "model"
 
+// CounterCommands counts the commands that the model has executed.
+const CounterCommands = "model commands executed"
+
 // Config configures a Model.
 type Config struct {
 	// Keys are the keys whose writes are all recorded. The model also executes the commands for
@@ -30,6 +33,15 @@ type Config struct {
 	// Sessions, if set, lets the model predict when sessions end and when their windows are full.
 	// Every entry must then have a Report.
 	Sessions SessionLimits
+}
+
+// ConfigFor returns the configuration for state machines with these limits. Every entry must then
+// have a Report.
+func ConfigFor(l *machine.Limits) Config {
+	return Config{
+		SweepBudget: l.MaxSweep,
+		Sessions:    SessionLimits{TTL: l.SessionTTL, Count: l.MaxSessions, Window: l.SessionWindow, Results: l.MaxSavedResults},
+	}
 }
 
 // Entry is a committed log entry.
@@ -49,6 +61,10 @@ type Report struct {
 	// State has all keys after the entry, in ascending order, and their TTLs if HasTTLs is set.
 	State   []machine.Pair
 	HasTTLs bool
+	// Partial is set if the report has no State. Written then lists the keys that the entry has put
+	// or deleted.
+	Partial bool
+	Written []string
 }
 
 // Model is the model of one cluster.
@@ -68,11 +84,11 @@ type Model struct {
 	lists        []List
 	rangeDeletes []RangeDelete
 	watches      []*Watch
-	counts       Counts
+	counts       counts
 }
 
-// Counts says how much a Model has checked.
-type Counts struct {
+// counts says how much a Model has checked.
+type counts struct {
 	Commands, Responses, Events, Expiries int64
 }
 
@@ -101,7 +117,7 @@ func (m *Model) Apply(e *Entry) *verdict.Violation {
 		return nil // Such a command has no effect.
 	}
 	m.counts.Commands++
-	if m.violation = p.apply(e, &c); m.violation == nil && e.Report != nil {
+	if m.violation = p.apply(e, &c); m.violation == nil && e.Report != nil && !e.Report.Partial {
 		m.violation = p.compareState(e)
 	}
 	if m.violation != nil {
@@ -127,11 +143,16 @@ func (m *Model) Check() *verdict.Violation {
 	return nil
 }
 
+// AddEvidence counts how much the model has checked.
+func (m *Model) AddEvidence(e *verdict.Evidence) {
+	e.Add(CounterCommands, m.counts.Commands)
+	e.Add("model responses checked", m.counts.Responses)
+	e.Add("model watch events checked", m.counts.Events)
+	e.Add("model keys expired", m.counts.Expiries)
+}
+
 // Stopped reports whether Apply has returned a violation.
 func (m *Model) Stopped() bool { return m.violation != nil }
-
-// Counts returns how much the model has checked so far.
-func (m *Model) Counts() Counts { return m.counts }
 
 func (m *Model) partition(id uint64) *partition {
 	id = max(id, 1)

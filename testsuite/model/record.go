@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,8 +40,20 @@ func (c *call) reads() bool {
 
 func (c *call) String() string { return fmt.Sprintf("%v, %s,", c.Span, describeOps(c.ops)) }
 
-// Record records an operation of the Go client other than a scan, a list or a watch, and
-// other than a batch that checks a range.
+// CanRecord reports whether Record takes an operation. It takes no scan, list or watch, and nothing
+// that checks or deletes a range.
+func CanRecord(op *core.Op) bool {
+	unknown := func(it core.Item) bool {
+		_, known := itemKinds[it.Kind]
+		return !known
+	}
+	if len(op.Items) == 0 {
+		return !unknown(core.Item{Kind: op.Kind})
+	}
+	return !slices.ContainsFunc(op.Items, unknown)
+}
+
+// Record records an operation of the Go client for which CanRecord is true.
 func (m *Model) Record(span Span, op *core.Op, outcome core.Outcome, r *core.Result) {
 	items, results := op.Items, r.Items
 	if len(items) == 0 {

@@ -66,15 +66,14 @@ func ModelOf(r *workload.Run) *model.Model {
 func (d *driver) startModel() {
 	p := d.run.Plan
 	limits := cluster.NodeLimits(p).Limits
-	d.model = model.New(model.Config{
-		Keys: Keys(d.calls), ExactTimes: true, MaxClockDrift: fastestClock(p), SweepBudget: limits.MaxSweep,
-		Sessions: model.SessionLimits{TTL: limits.SessionTTL, Count: limits.MaxSessions, Window: limits.SessionWindow, Results: limits.MaxSavedResults},
-	})
+	cfg := model.ConfigFor(&limits)
+	cfg.Keys, cfg.ExactTimes, cfg.MaxClockDrift = Keys(d.calls), true, FastestClock(p)
+	d.model = model.New(cfg)
 	d.run.Oracle.OnEntry(d.committed)
 }
 
-// fastestClock returns by how many parts per million a node's clock runs fast at most.
-func fastestClock(p *plan.Plan) (ppm int64) {
+// FastestClock returns by how many parts per million a node's clock runs fast at most.
+func FastestClock(p *plan.Plan) (ppm int64) {
 	for i := range p.Faults {
 		if f := &p.Faults[i]; f.Kind == plan.ClockDrift {
 			ppm = max(ppm, f.Param)
@@ -183,11 +182,7 @@ func (d *driver) Check(evidence *verdict.Evidence) *verdict.Violation {
 	if !d.model.Stopped() { // Otherwise the violation was reported at its entry.
 		violation = d.model.Check()
 	}
-	counts := d.model.Counts()
-	evidence.Add("model commands executed", counts.Commands)
-	evidence.Add("model responses checked", counts.Responses)
-	evidence.Add("model watch events checked", counts.Events)
-	evidence.Add("model keys expired", counts.Expiries)
+	d.model.AddEvidence(evidence)
 	return violation
 }
 
