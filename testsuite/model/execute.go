@@ -221,7 +221,7 @@ func (p *partition) runOnLease(x *execution, op *kvop.Op) bool {
 		if change.lease == nil && p.leases[op.Lease] != nil {
 			return false
 		}
-		change.lease = cmp.Or(change.lease, x.leases[op.Lease].lease, &lease{id: op.Lease, terms: timeline[term]{{}}, keys: map[*key]bool{}})
+		change.lease = cmp.Or(change.lease, x.leases[op.Lease].lease, newLease(op.Lease))
 		change.term = p.newTerm(x, op.TTL)
 	case change.lease == nil:
 		return op.Kind == kvop.RevokeLease

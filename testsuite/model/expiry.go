@@ -32,9 +32,6 @@ func (p *partition) sweepBudget(c *machine.Command) int {
 // advance advances the lease time, and deletes up to budget keys that have expired (MODEL-5).
 // Keys that a prepared transaction has locked must stay.
 func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.Violation {
-	if p.restore.inProgress {
-		return nil
-	}
 	now := p.leaseTime.now() + step
 	p.leaseTime.set(e.Index, now)
 	if budget == 0 {
@@ -55,7 +52,7 @@ func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.V
 		over := s.expires() && t.over(now)
 		due := over && !p.lockedKey(k.name, true, nil)
 		deleted := due
-		if e.Report != nil {
+		if e.Report != nil && (e.Report.Partial || !p.restore.inProgress) { // A restore hides the State.
 			deleted = e.Report.swept(k.name)
 		}
 		switch {

@@ -30,6 +30,8 @@ type Config struct {
 	// SweepBudget is the number of TTLs and leases that the store can expire in one entry. A Report
 	// may show an expired key as not yet deleted only if the partition may have that many.
 	SweepBudget int
+	// MaxLeases is the size of a partition's table of leases, or 0 if it is never reached.
+	MaxLeases int
 	// Sessions, if set, lets the model predict when sessions end and when their windows are full.
 	// Every entry must then have a Report.
 	Sessions SessionLimits
@@ -39,7 +41,7 @@ type Config struct {
 // have a Report.
 func ConfigFor(l *machine.Limits) Config {
 	return Config{
-		SweepBudget: l.MaxSweep,
+		SweepBudget: l.MaxSweep, MaxLeases: l.MaxLeases,
 		Sessions:    SessionLimits{TTL: l.SessionTTL, Count: l.MaxSessions, Window: l.SessionWindow, Results: l.MaxSavedResults},
 	}
 }

@@ -36,12 +36,6 @@ type partition struct {
 	prepared   []*execution
 }
 
-// restore is the state of the partition's last restore.
-type restore struct {
-	id         uint64
-	inProgress bool
-}
-
 func newPartition(m *Model, id uint64) *partition {
 	return &partition{
 		model: m, id: id, commits: []interval{{}}, level: 1, leases: map[uint64]*lease{},
@@ -139,7 +133,7 @@ func levelOf(c *machine.Command) uint64 {
 		op := &c.Ops[i]
 		level = max(level, operationLevels[op.Kind])
 		switch {
-		case c.Kind == machine.CmdPrepare && op.Lease != 0:
+		case op.Lease != 0 && (c.Kind == machine.CmdPrepare || op.Kind == kvop.Restore):
 			level = max(level, 8)
 		case len(op.User) > 0, op.Kind == kvop.Restore && op.TTL != 0:
 			level = max(level, 7)
@@ -196,35 +190,4 @@ func (p *partition) write(e *Entry, c *machine.Command) *verdict.Violation {
 		}
 	}
 	return nil
-}
-
-// applyRestore executes the commands that restore keys and raise versions.
-func (p *partition) applyRestore(index uint64, c *machine.Command) {
-	current := p.restore.inProgress && p.restore.id == c.Session
-	switch {
-	case c.Kind == machine.CmdRaiseVersions:
-		p.base = max(p.base, c.Seq)
-	case c.Kind == machine.CmdBeginRestore && c.Seq != 0 && !p.restore.inProgress && p.restore.id != c.Session && p.empty():
-		p.restore, p.base = restore{c.Session, true}, max(p.base, c.Seq)
-	case c.Kind == machine.CmdRestore && current:
-		for i := range c.Ops {
-			op := &c.Ops[i]
-			p.key(string(op.Key)).states.set(index, state{found: true, value: string(op.Value), version: op.Version, term: p.newTerm(nil, op.TTL)})
-			p.expirable++
-		}
-	case c.Kind == machine.CmdEndRestore && current:
-		p.restore.inProgress = false
-		if p.level >= 7 {
-			p.base = max(p.base, c.Seq)
-		}
-	}
-}
-
-func (p *partition) empty() bool {
-	for _, k := range p.keys {
-		if k.states.now().found {
-			return false
-		}
-	}
-	return len(p.prepared) == 0
 }

@@ -118,3 +118,7 @@ type lease struct {
 	// end.
 	keys map[*key]bool
 }
+
+func newLease(id uint64) *lease {
+	return &lease{id: id, terms: timeline[term]{{}}, keys: map[*key]bool{}}
+}

@@ -3,7 +3,7 @@ title: a coordinator that does not know whether its commit was executed tells th
 origin: own
 source: "package txn, TPC-5"
 sharded: true
-oracles: [serializability, model]
+oracles: [specification/AnswerAborted/is-aborted]
 specification:
   class: covered
   rule: AnswerAborted/is-aborted
