@@ -85,10 +85,9 @@
 //   - checker/txn: whether its transactions satisfy an isolation level;
 //   - checker/objects: the checks for counters, sets, queues, locks, lists and banks;
 //   - checker/consistency: the names of the levels;
-//   - checker/invariant: oracles that watch the replicas of Raft groups;
 //   - checker/verdict: violations, evidence, and the rule that turns them into a verdict.
 //
-// None of these packages depends on the system under test. Histories and facts are plain data, so
-// that a bug in the store cannot hide itself. Every oracle and every rule has a test in which it
+// None of these packages depends on the system under test. Histories are plain data, so that a bug
+// in the store cannot hide itself. Every oracle and every rule has a test in which it
 // fires, and a test in which it stays silent.
 package checker

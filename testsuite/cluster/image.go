@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"sync"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -23,6 +22,18 @@ func (c *Cluster) Machine(group raft.GroupID) (*machine.Machine, error) {
 	return machine.Open(group, 1, engine, NodeLimits(c.plan).Limits)
 }
 
+// Holding is the state of a log at an index.
+type Holding uint8
+
+const (
+	// Absent: the log has no entry there.
+	Absent Holding = iota
+	// Present: the log has an entry, whose term is known.
+	Present
+	// Compacted: a snapshot or the applied state covers the index; its term is unknown.
+	Compacted
+)
+
 // Image is what a node would have after a power loss at the time the image was taken.
 type Image struct {
 	replica  raft.ReplicaID
@@ -36,19 +47,19 @@ func (i *Image) Replica() raft.ReplicaID { return i.replica }
 
 // Holds returns what the node holds at index: the entry, with its term, or the state after it. It
 // opens the state machine only for an index that the log does not have.
-func (i *Image) Holds(index uint64) (term uint64, holding invariant.Holding, err error) {
+func (i *Image) Holds(index uint64) (term uint64, holding Holding, err error) {
 	if index > i.restored.SnapIndex && index <= i.restored.LastIndex {
-		return i.termAt(index), invariant.Present, nil
+		return i.termAt(index), Present, nil
 	}
 	m, err := i.state()
 	if err != nil {
-		return 0, invariant.Absent, err
+		return 0, Absent, err
 	}
 	applied, _ := m.Applied()
 	if installed, _ := m.Installed(); index <= i.restored.SnapIndex && index <= applied || index <= installed.Index {
-		return 0, invariant.Compacted, nil
+		return 0, Compacted, nil
 	}
-	return 0, invariant.Absent, nil
+	return 0, Absent, nil
 }
 
 func (i *Image) termAt(index uint64) uint64 {

@@ -1,9 +1,9 @@
 package live
 
 import (
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // durableEntries checks that a power loss takes no entry that a replica had reported as durable
@@ -22,7 +22,7 @@ func (d durableEntries) observe(node uint64, g *kvpb.GroupStatus) *verdict.Viola
 	}
 	r := replicaOfGroup{g.Group, g.Replica}
 	if g.Last < d[r] {
-		return verdict.Violationf(invariant.OracleRecovery, "entries-lost",
+		return verdict.Violationf(oracle.OracleRecovery, "entries-lost",
 			"node %d had reported the committed entries up to %d as durable, but its log now ends at %d", node, d[r], g.Last).On(g.Group, node)
 	}
 	d[r] = max(d[r], min(g.Durable, g.Commit))

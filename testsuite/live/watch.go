@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // watchPause is the time between two polls; each tableRounds-th also asks for tables.
@@ -21,10 +21,10 @@ type Watch struct {
 	cluster  *Cluster
 	stop     context.CancelFunc
 	done     chan struct{}
-	election *invariant.ElectionSafety
-	progress *invariant.Progress
-	hashes   *invariant.StateHash
-	lives    map[invariant.Replica]life
+	election *oracle.ElectionSafety
+	progress *oracle.Progress
+	hashes   *oracle.StateHash
+	lives    map[oracle.Replica]life
 	teller   teller
 	tables   tables
 	// durable is nil unless the cluster can lose power. Other tests damage logs on purpose.
@@ -46,8 +46,8 @@ type life struct {
 // NewWatch starts to watch.
 func NewWatch(c *Cluster) *Watch {
 	w := &Watch{
-		cluster: c, done: make(chan struct{}), lives: make(map[invariant.Replica]life), leaders: make(map[uint64]uint64),
-		election: invariant.NewElectionSafety(), progress: invariant.NewProgress(), hashes: invariant.NewStateHash(),
+		cluster: c, done: make(chan struct{}), lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64),
+		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
 		teller: newTeller(c.Course()), tables: newTables(), last: make(map[uint64]word),
 	}
 	if c.cfg.PowerLoss {
@@ -101,8 +101,8 @@ func (w *Watch) observe(id uint64, start int, s *kvpb.NodeStatus) {
 		w.report(verdict.Violationf("node-failure", "stopped-serving", "node %d has stopped serving: %s", id, s.Failure).On(0, id))
 	}
 	for _, g := range s.Groups {
-		r := invariant.Replica{Group: g.Group, Node: id}
-		at := invariant.Position{Term: g.Term, Commit: g.Commit, Applied: g.Applied}
+		r := oracle.Replica{Group: g.Group, Node: id}
+		at := oracle.Position{Term: g.Term, Commit: g.Commit, Applied: g.Applied}
 		now := life{start, g.Replica}
 		if w.lives[r] == now {
 			w.report(w.progress.Observe(r, at))

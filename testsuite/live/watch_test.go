@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/events"
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // Goal: a replica's commit index may only decrease with a restart, in each group by itself. Method:
@@ -16,8 +16,8 @@ import (
 // behind; then one decreases without a restart.
 func TestProgressIsHeldToEachGroupsLife(t *testing.T) {
 	w := &Watch{
-		lives: make(map[invariant.Replica]life), leaders: make(map[uint64]uint64),
-		election: invariant.NewElectionSafety(), progress: invariant.NewProgress(), hashes: invariant.NewStateHash(),
+		lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64),
+		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
 		teller: newTeller(nil), tables: newTables(), last: make(map[uint64]word),
 	}
 	answer := func(start int, first, second uint64) {
@@ -79,8 +79,8 @@ func TestLastWordsOfNodes(t *testing.T) {
 	}
 	c.nodes[0].proc, c.nodes[2].proc, c.nodes[2].paused = &instance{}, &instance{}, true
 	w := &Watch{
-		cluster: c, lives: make(map[invariant.Replica]life), leaders: make(map[uint64]uint64), last: make(map[uint64]word),
-		election: invariant.NewElectionSafety(), progress: invariant.NewProgress(), hashes: invariant.NewStateHash(),
+		cluster: c, lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64), last: make(map[uint64]word),
+		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
 		teller: newTeller(nil), tables: newTables(),
 	}
 	group := func(id uint64, role string, leader uint64) *kvpb.GroupStatus {

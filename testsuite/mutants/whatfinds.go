@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/rules"
@@ -19,9 +18,9 @@ var oracles = slices.Concat(outside, []string{
 	oracle.Specification, rules.Oracle, memory.Oracle,
 	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex,
 }, workloadOracles(), []string{
-	invariant.OracleElectionSafety, invariant.OracleLeaderAppendOnly, invariant.OracleLogMatching, invariant.OracleLeaderCompleteness,
-	invariant.OracleStateMachineSafety, invariant.OracleProgress, invariant.OracleStateHash, invariant.OracleDurability,
-	invariant.OracleRecovery, invariant.OracleConfiguration,
+	oracle.OracleElectionSafety, oracle.OracleLeaderAppendOnly, oracle.OracleLogMatching, oracle.OracleLeaderCompleteness,
+	oracle.OracleStateMachineSafety, oracle.OracleProgress, oracle.OracleStateHash, oracle.OracleDurability,
+	oracle.OracleRecovery, oracle.OracleConfiguration,
 })
 
 // ShellOracles are the oracles that only in-process and live runs have. They are spelled out here,

@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
@@ -12,7 +11,7 @@ import (
 func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	w := o.nodes[m.Number]
 	if w == nil || index == 0 || index > w.last() {
-		o.Check(verdict.Violationf(invariant.OracleDurability, "no-such-entry",
+		o.Check(verdict.Violationf(OracleDurability, "no-such-entry",
 			"node %d acknowledged entry %d, which is not in its log", m.Number, index).On(o.id, uint64(m.Number)))
 		return
 	}
@@ -22,7 +21,7 @@ func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	}
 	core := w.replica.Raft()
 	if !due && core.ConfigIndex() <= o.auditedConfig {
-		o.Check(o.durability.ObserveAck(of(w.replica), index, e.Term, invariant.Config{}, nil))
+		o.Check(o.durability.ObserveAck(of(w.replica), index, e.Term, Config{}, nil))
 		return
 	}
 	o.Count("durability audits", 1)
@@ -37,8 +36,8 @@ func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	o.Check(v)
 }
 
-func configOf(c confchange.Config) invariant.Config {
-	var config invariant.Config
+func configOf(c confchange.Config) Config {
+	var config Config
 	for i := range c.Members {
 		if c.Members[i].Voter {
 			config.Voters = append(config.Voters, c.Members[i].ID)
@@ -69,13 +68,13 @@ func (o *groupWatch) finish() {
 }
 
 // durable opens the durable image of each node once, on first use. Voters are replica ids.
-func (o *groupWatch) durable() invariant.Durable {
+func (o *groupWatch) durable() Durable {
 	images := make(map[int]*cluster.Image)
-	return func(voter, index uint64) (uint64, invariant.Holding) {
+	return func(voter, index uint64) (uint64, cluster.Holding) {
 		id := raft.ReplicaID(voter)
 		number := int(id.Node())
 		if o.Damaged(number) {
-			return 0, invariant.Compacted
+			return 0, cluster.Compacted
 		}
 		img, known := images[number]
 		var err error
@@ -83,12 +82,12 @@ func (o *groupWatch) durable() invariant.Durable {
 			img, err = o.cluster.DurableImage(number, raft.GroupID(o.id))
 			images[number] = img
 		}
-		term, holding := uint64(0), invariant.Absent
+		term, holding := uint64(0), cluster.Absent
 		if img != nil && img.Replica() == id {
 			term, holding, err = img.Holds(index)
 		}
 		if err != nil {
-			o.Check(verdict.Violationf(invariant.OracleDurability, "unreadable",
+			o.Check(verdict.Violationf(OracleDurability, "unreadable",
 				"the durable bytes of node %d cannot be recovered: %v", number, err).On(o.id, voter))
 		}
 		return term, holding

@@ -3,7 +3,6 @@ package oracle
 import (
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -14,23 +13,23 @@ type groupWatch struct {
 	*Oracle
 	id uint64
 
-	election   *invariant.ElectionSafety
-	appendOnly *invariant.LeaderAppendOnly
-	matching   *invariant.LogMatching
-	complete   *invariant.LeaderCompleteness
-	machine    *invariant.StateMachineSafety
-	progress   *invariant.Progress
-	hashes     *invariant.StateHash
-	recovery   *invariant.Recovery
-	durability *invariant.Durability
-	configs    *invariant.Configurations
+	election   *ElectionSafety
+	appendOnly *LeaderAppendOnly
+	matching   *LogMatching
+	complete   *LeaderCompleteness
+	machine    *StateMachineSafety
+	progress   *Progress
+	hashes     *StateHash
+	recovery   *Recovery
+	durability *Durability
+	configs    *Configurations
 
 	// nodes and present are by the nodes' numbers: their known state, nil for none, and the
 	// replicas that they were last seen with.
 	nodes   []*watched
 	present []deadReplica
 	// initial is the group's first configuration.
-	initial invariant.Membership
+	initial Membership
 	// arrived are the known replicas, transfers the terms in which each was told to campaign.
 	arrived   map[raft.ReplicaID]bool
 	transfers map[raft.ReplicaID]uint64
@@ -39,7 +38,7 @@ type groupWatch struct {
 	// under which a write was last audited.
 	newestConfig, auditedConfig uint64
 	// newestMembers is the newest committed configuration.
-	newestMembers invariant.Membership
+	newestMembers Membership
 	// newestEpoch is the index of the newest committed configuration that was checked, and its
 	// epoch.
 	newestEpoch struct{ index, epoch uint64 }
@@ -56,11 +55,11 @@ type groupWatch struct {
 func newGroupWatch(o *Oracle, id raft.GroupID) *groupWatch {
 	return &groupWatch{
 		Oracle: o, id: uint64(id), history: o.newHistory(id),
-		election: invariant.NewElectionSafety(), appendOnly: invariant.NewLeaderAppendOnly(),
-		matching: invariant.NewLogMatching(), complete: invariant.NewLeaderCompleteness(),
-		machine: invariant.NewStateMachineSafety(), progress: invariant.NewProgress(),
-		hashes: invariant.NewStateHash(), recovery: invariant.NewRecovery(),
-		durability: invariant.NewDurability(), configs: invariant.NewConfigurations(),
+		election: NewElectionSafety(), appendOnly: NewLeaderAppendOnly(),
+		matching: NewLogMatching(), complete: NewLeaderCompleteness(),
+		machine: NewStateMachineSafety(), progress: NewProgress(),
+		hashes: NewStateHash(), recovery: NewRecovery(),
+		durability: NewDurability(), configs: NewConfigurations(),
 		arrived: make(map[raft.ReplicaID]bool), transfers: make(map[raft.ReplicaID]uint64),
 		lease: newLeases(),
 		nodes: make([]*watched, o.cluster.Size()+1), present: make([]deadReplica, o.cluster.Size()+1),
@@ -73,7 +72,7 @@ type watched struct {
 	// replica is the node's replica; a new one resets the state.
 	replica *replica.Replica
 	// log is the replica's log after base; baseTerm is the term at base.
-	log            []invariant.Entry
+	log            []Entry
 	base, baseTerm uint64
 	leads          bool
 	term           uint64
@@ -82,7 +81,7 @@ type watched struct {
 	// configs are the configurations in log, ascending, configBase is the one at base.
 	// checkedConfig and checkedIndex were compared last.
 	configs                   []logConfig
-	configBase, checkedConfig invariant.Membership
+	configBase, checkedConfig Membership
 	checkedIndex              uint64
 	// excluded are the replicas that it told in this turn that they were removed.
 	excluded []raft.ReplicaID
@@ -96,7 +95,7 @@ type watched struct {
 	installs uint64
 	// position and matches, by the place in the configuration, are what the progress oracle was
 	// told last.
-	position invariant.Position
+	position Position
 	matches  []match
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
@@ -76,7 +75,7 @@ func (l *leases) start(term, number uint64) (env.Instant, bool) {
 }
 
 // backs records and checks what a message means for leases.
-func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
+func (o *groupWatch) backs(r Replica, msg *raft.Message) {
 	if !o.leases {
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -12,19 +11,19 @@ import (
 // logConfig is a configuration in a replica's log.
 type logConfig struct {
 	index, epoch uint64
-	members      invariant.Membership
+	members      Membership
 }
 
-func membersOf(c confchange.Config) invariant.Membership {
-	out := make(invariant.Membership, 0, len(c.Members))
+func membersOf(c confchange.Config) Membership {
+	out := make(Membership, 0, len(c.Members))
 	for i := range c.Members {
 		m := &c.Members[i]
-		out = append(out, invariant.Member{ID: m.ID, Node: m.Node(), Store: m.Store, Voter: m.Voter, Outgoing: m.Outgoing, Learner: m.Learner})
+		out = append(out, Member{ID: m.ID, Node: m.Node(), Store: m.Store, Voter: m.Voter, Outgoing: m.Outgoing, Learner: m.Learner})
 	}
 	return out
 }
 
-func decode(data []byte) invariant.Membership { return membersOf(configIn(data)) }
+func decode(data []byte) Membership { return membersOf(configIn(data)) }
 
 func configIn(data []byte) confchange.Config {
 	c, err := confchange.Decode(data)
@@ -94,7 +93,7 @@ func (w *watched) rebase(index uint64) {
 }
 
 // newestConfig is the one that the replica must follow.
-func (w *watched) newestConfig() invariant.Membership {
+func (w *watched) newestConfig() Membership {
 	if n := len(w.configs); n > 0 {
 		return w.configs[n-1].members
 	}
@@ -102,8 +101,8 @@ func (w *watched) newestConfig() invariant.Membership {
 }
 
 // possible are the newest committed configuration and the later ones.
-func (w *watched) possible(commit uint64) []invariant.Membership {
-	all := []invariant.Membership{w.configBase}
+func (w *watched) possible(commit uint64) []Membership {
+	all := []Membership{w.configBase}
 	for _, c := range w.configs {
 		if c.index <= commit {
 			all = all[:0]

@@ -3,7 +3,6 @@ package oracle
 import (
 	"slices"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
@@ -13,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
-// Names of the oracles of this package, beside those of checker/invariant.
+// Names of the oracles that concern a node as a whole.
 const (
 	// CoreInvariant has raft's own invariants.
 	CoreInvariant = "core-invariant"
@@ -83,7 +82,7 @@ func (o *Oracle) Watch(c *cluster.Cluster) {
 	}
 	g := o.group(node.TheGroup)
 	for n := 1; n <= c.Plan().Nodes; n++ {
-		g.initial = append(g.initial, invariant.Member{ID: uint64(n), Node: uint64(n), Voter: true})
+		g.initial = append(g.initial, Member{ID: uint64(n), Node: uint64(n), Voter: true})
 	}
 }
 
@@ -129,7 +128,7 @@ func (o *Oracle) Recovered(m *cluster.Member) {
 		if w := g.nodes[m.Number]; w != nil && again && !g.configs.Ever(of(w.replica)) {
 			// Its votes and acknowledgements are lost with its log. If the entry that added it is
 			// lost too, another replica may get its id in the new log; if it becomes a member all
-			// the same, invariant.Configurations finds the second one.
+			// the same, Configurations finds the second one.
 			g.recovery.Forget(of(w.replica))
 		}
 		g.nodes[m.Number] = nil

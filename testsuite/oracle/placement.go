@@ -5,7 +5,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -151,7 +150,7 @@ func (o *groupWatch) observeReplica(m *cluster.Member, rep *replica.Replica) {
 // needs reports whether the replica is in the newest committed configuration. Learners of removed
 // nodes do not count: such a node destroys those that are still empty.
 func (o *groupWatch) needs(id raft.ReplicaID) bool {
-	i := slices.IndexFunc(o.newestMembers, func(m invariant.Member) bool { return m.ID == uint64(id) })
+	i := slices.IndexFunc(o.newestMembers, func(m Member) bool { return m.ID == uint64(id) })
 	if i < 0 {
 		return false
 	}

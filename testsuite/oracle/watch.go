@@ -5,7 +5,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -13,8 +12,8 @@ import (
 )
 
 // of returns the replica's id, which is never reused, unlike the node's.
-func of(r *replica.Replica) invariant.Replica {
-	return invariant.Replica{Group: uint64(r.Group()), Node: uint64(r.ID())}
+func of(r *replica.Replica) Replica {
+	return Replica{Group: uint64(r.Group()), Node: uint64(r.ID())}
 }
 
 // recovered begins to watch a replica that started.
@@ -26,10 +25,10 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	w.baseTerm, _ = core.TermAt(w.base)
 	o.nodes[m.Number] = w
 	o.appendOnly.ObserveFollower(r)
-	o.Check(o.recovery.ObserveRestart(r, invariant.Recovered{
+	o.Check(o.recovery.ObserveRestart(r, Recovered{
 		Term: core.Term(), Vote: uint64(core.Vote()), Log: viewOf(core),
 	}))
-	w.position = invariant.Position{Term: w.term, Commit: core.Commit(), Applied: w.applied}
+	w.position = Position{Term: w.term, Commit: core.Commit(), Applied: w.applied}
 	o.progress.ObserveRestart(r, w.position)
 	o.arrival(m, rep.ID())
 	o.baseConfig(w, core)
@@ -52,16 +51,16 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	return w
 }
 
-func viewOf(core *raft.Raft) invariant.View {
-	return func(index uint64) (uint64, invariant.Holding) {
+func viewOf(core *raft.Raft) View {
+	return func(index uint64) (uint64, cluster.Holding) {
 		if index == 0 || index > core.LastIndex() {
-			return 0, invariant.Absent
+			return 0, cluster.Absent
 		}
 		term, ok := core.TermAt(index)
 		if !ok {
-			return 0, invariant.Compacted
+			return 0, cluster.Compacted
 		}
-		return term, invariant.Present
+		return term, cluster.Present
 	}
 }
 
@@ -73,7 +72,7 @@ func (o *groupWatch) readLog(w *watched, last uint64) {
 			if o.MayFail(w.member.Number) {
 				return
 			}
-			o.Check(verdict.Violationf(invariant.OracleRecovery, "unreadable",
+			o.Check(verdict.Violationf(OracleRecovery, "unreadable",
 				"node %d: recovered log ends at %d but entry %d cannot be read: %v", w.member.Number, last, next, err).On(o.id, uint64(w.member.Number)))
 			return
 		}
@@ -84,17 +83,17 @@ func (o *groupWatch) readLog(w *watched, last uint64) {
 	}
 }
 
-func entryOf(e *raft.Entry) invariant.Entry {
+func entryOf(e *raft.Entry) Entry {
 	h := xxhash.Sum64(e.Data)
-	return invariant.Entry{Index: e.Index, Term: e.Term, Hash: h*31 + uint64(e.Kind)}
+	return Entry{Index: e.Index, Term: e.Term, Hash: h*31 + uint64(e.Kind)}
 }
 
 // last is the index of the last entry in the copy.
 func (w *watched) last() uint64 { return w.base + uint64(len(w.log)) }
 
-func (w *watched) entry(index uint64) (invariant.Entry, bool) {
+func (w *watched) entry(index uint64) (Entry, bool) {
 	if index <= w.base || index > w.last() {
-		return invariant.Entry{}, false
+		return Entry{}, false
 	}
 	return w.log[index-w.base-1], true
 }
@@ -183,7 +182,7 @@ func stateOf(rep *replica.Replica) state {
 	return s
 }
 
-func (o *groupWatch) observeChanges(w *watched, rep *replica.Replica, r invariant.Replica) {
+func (o *groupWatch) observeChanges(w *watched, rep *replica.Replica, r Replica) {
 	core := rep.Raft()
 	o.observeInstall(w, core)
 	o.observeLog(w, core)
@@ -257,7 +256,7 @@ func (o *groupWatch) observeLog(w *watched, core *raft.Raft) {
 	}
 }
 
-func (o *groupWatch) observeRole(w *watched, core *raft.Raft, r invariant.Replica) {
+func (o *groupWatch) observeRole(w *watched, core *raft.Raft, r Replica) {
 	leads := core.Role() == raft.Leader
 	if leads && !w.leads {
 		o.elected(core.ID(), core.Term())
@@ -271,7 +270,7 @@ func (o *groupWatch) observeRole(w *watched, core *raft.Raft, r invariant.Replic
 }
 
 // observeMatches checks what a leader knows of its followers.
-func (o *groupWatch) observeMatches(w *watched, core *raft.Raft, r invariant.Replica) {
+func (o *groupWatch) observeMatches(w *watched, core *raft.Raft, r Replica) {
 	members := core.Configuration().Members
 	if len(w.matches) != len(members) {
 		w.matches = make([]match, len(members))
@@ -291,10 +290,10 @@ func (o *groupWatch) observeMatches(w *watched, core *raft.Raft, r invariant.Rep
 	}
 }
 
-func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r invariant.Replica) {
+func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r Replica) {
 	core := rep.Raft()
 	applied, hash := rep.Applied()
-	if is := (invariant.Position{Term: core.Term(), Commit: core.Commit(), Applied: applied}); is != w.position {
+	if is := (Position{Term: core.Term(), Commit: core.Commit(), Applied: applied}); is != w.position {
 		w.position = is
 		o.Check(o.progress.Observe(r, is))
 	}

@@ -1,16 +1,17 @@
-package invariant_test
+package oracle_test
 
 import (
 	"testing"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/stretchr/testify/require"
 )
 
 type (
-	replica = invariant.Replica
-	entry   = invariant.Entry
+	replica = oracle.Replica
+	entry   = oracle.Entry
 )
 
 var (
@@ -37,22 +38,22 @@ func red(t *testing.T, fingerprint string, at replica, v *verdict.Violation) {
 }
 
 // logOf is a log with one term for each index from 1; indexes up to compacted are so.
-func logOf(compacted uint64, terms ...uint64) invariant.View {
-	return func(index uint64) (uint64, invariant.Holding) {
+func logOf(compacted uint64, terms ...uint64) oracle.View {
+	return func(index uint64) (uint64, cluster.Holding) {
 		switch {
 		case index <= compacted:
-			return 0, invariant.Compacted
+			return 0, cluster.Compacted
 		case index > uint64(len(terms)):
-			return 0, invariant.Absent
+			return 0, cluster.Absent
 		}
-		return terms[index-1], invariant.Present
+		return terms[index-1], cluster.Present
 	}
 }
 
 // Goal: Figure 3, election safety. Method: the same leader again, other groups and terms are fine;
 // a second one is not.
 func TestElectionSafety(t *testing.T) {
-	o := invariant.NewElectionSafety()
+	o := oracle.NewElectionSafety()
 	green(t, o.ObserveLeader(a, 5))
 	green(t, o.ObserveLeader(a, 5))
 	green(t, o.ObserveLeader(b, 6))
@@ -63,7 +64,7 @@ func TestElectionSafety(t *testing.T) {
 // Goal: Figure 3, leader append-only. Method: appends at the end and a follower's truncation are
 // fine; a leader that truncates or writes elsewhere is not.
 func TestLeaderAppendOnly(t *testing.T) {
-	o := invariant.NewLeaderAppendOnly()
+	o := oracle.NewLeaderAppendOnly()
 	green(t, o.ObserveTruncate(a, 3))
 	o.ObserveLeader(a, 2, 4)
 	green(t, o.ObserveAppend(a, entry{Index: 5, Term: 2}))
@@ -80,7 +81,7 @@ func TestLeaderAppendOnly(t *testing.T) {
 // are fine; another content, another past and a decreasing term are not; also for the second term
 // seen at an index.
 func TestLogMatching(t *testing.T) {
-	o := invariant.NewLogMatching()
+	o := oracle.NewLogMatching()
 	green(t, o.ObserveAppend(a, entry{7, 2, 0xa}, 1))
 	green(t, o.ObserveAppend(b, entry{7, 2, 0xa}, 1))
 	green(t, o.ObserveAppend(b, entry{7, 3, 0xb}, 1))
@@ -100,7 +101,7 @@ func TestLogMatching(t *testing.T) {
 // Goal: Figure 3, leader completeness. Method: complete, compacted and late old-term leaders are
 // fine; a missing or a replaced entry is not, also when it is not the newest.
 func TestLeaderCompleteness(t *testing.T) {
-	o := invariant.NewLeaderCompleteness()
+	o := oracle.NewLeaderCompleteness()
 	green(t, o.ObserveCommitted(a, entry{2, 1, 0xb}, 4))
 	green(t, o.ObserveCommitted(a, entry{1, 1, 0xa}, 4))
 	green(t, o.ObserveCommitted(a, entry{3, 4, 0xc}, 4))
@@ -122,7 +123,7 @@ func TestLeaderCompleteness(t *testing.T) {
 // snapshot are fine; a difference, a gap, a repetition, a restart ahead and a wrong snapshot are
 // not.
 func TestStateMachineSafety(t *testing.T) {
-	o := invariant.NewStateMachineSafety()
+	o := oracle.NewStateMachineSafety()
 	for _, r := range []replica{a, b} {
 		green(t, o.ObserveApply(r, entry{1, 1, 0xa}))
 		green(t, o.ObserveApply(r, entry{2, 1, 0xb}))
@@ -151,8 +152,8 @@ func TestStateMachineSafety(t *testing.T) {
 
 // Goal: nothing goes back within an incarnation or a leadership. Method: each field in turn.
 func TestProgress(t *testing.T) {
-	type at = invariant.Position
-	o := invariant.NewProgress()
+	type at = oracle.Position
+	o := oracle.NewProgress()
 	green(t, o.Observe(a, at{3, 5, 4}))
 	green(t, o.Observe(a, at{4, 5, 5}))
 	red(t, "monotone-progress/term", a, o.Observe(a, at{3, 5, 5}))
@@ -171,7 +172,7 @@ func TestProgress(t *testing.T) {
 
 // Goal: replicas at one index hold one state. Method: equal and different hashes.
 func TestStateHash(t *testing.T) {
-	o := invariant.NewStateHash()
+	o := oracle.NewStateHash()
 	green(t, o.ObserveStateHash(a, 10, 0xa))
 	green(t, o.ObserveStateHash(b, 10, 0xa))
 	green(t, o.ObserveStateHash(b, 11, 0xb))

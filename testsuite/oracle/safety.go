@@ -1,6 +1,9 @@
-package invariant
+package oracle
 
-import "github.com/holdfastdb/holdfast/checker/verdict"
+import (
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+)
 
 type groupTerm struct{ group, term uint64 }
 
@@ -199,11 +202,11 @@ func (o *LeaderCompleteness) ObserveLeader(r Replica, term uint64, log View) *ve
 			continue
 		}
 		switch have, holding := log(index); {
-		case holding == Absent:
+		case holding == cluster.Absent:
 			return verdict.Violationf(OracleLeaderCompleteness, "missing",
 				"node %d became leader of group %d in term %d without entry %d, committed in term %d",
 				r.Node, r.Group, term, index, c.during).On(r.Group, r.Node)
-		case holding == Present && have != c.term:
+		case holding == cluster.Present && have != c.term:
 			return verdict.Violationf(OracleLeaderCompleteness, "replaced",
 				"node %d became leader of group %d in term %d with an entry of term %d at index %d, where one of term %d was committed in term %d",
 				r.Node, r.Group, term, have, index, c.term, c.during).On(r.Group, r.Node)

@@ -1,6 +1,9 @@
-package invariant
+package oracle
 
-import "github.com/holdfastdb/holdfast/checker/verdict"
+import (
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+)
 
 // Recovery checks that the state that a message has reported to other nodes survives a restart
 // (Figure 2: "persistent state, updated on stable storage before responding to RPCs").
@@ -103,11 +106,11 @@ func (o *Recovery) ObserveRestart(r Replica, now Recovered) *verdict.Violation {
 		return nil
 	}
 	switch term, holding := now.Log(p.index); {
-	case holding == Absent:
+	case holding == cluster.Absent:
 		return verdict.Violationf(OracleRecovery, "log-shorter",
 			"node %d of group %d restarted without entry %d, which it had acknowledged in term %d",
 			r.Node, r.Group, p.index, p.leaderTerm).On(r.Group, r.Node)
-	case holding == Present && term != p.entryTerm:
+	case holding == cluster.Present && term != p.entryTerm:
 		return verdict.Violationf(OracleRecovery, "log-differs",
 			"node %d of group %d restarted with an entry of term %d at index %d, but had acknowledged one of term %d",
 			r.Node, r.Group, term, p.index, p.entryTerm).On(r.Group, r.Node)

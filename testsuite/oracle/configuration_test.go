@@ -1,18 +1,18 @@
-package invariant_test
+package oracle_test
 
 import (
 	"testing"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/stretchr/testify/require"
 )
 
 // members makes a configuration: v voter, o outgoing, b voter of both, l learner, d outgoing and
 // then a learner. Replica n lives on node n modulo 100.
-func members(kinds string, ids ...uint64) (c invariant.Membership) {
+func members(kinds string, ids ...uint64) (c oracle.Membership) {
 	for i, id := range ids {
 		k := kinds[i]
-		c = append(c, invariant.Member{
+		c = append(c, oracle.Member{
 			ID: id, Node: id % 100, Voter: k == 'v' || k == 'b', Outgoing: k == 'o' || k == 'b' || k == 'd',
 			Learner: k == 'l' || k == 'd',
 		})
@@ -24,8 +24,8 @@ func members(kinds string, ids ...uint64) (c invariant.Membership) {
 // added as a learner, promoted, another one demoted, removed, and replaced; then each step that is
 // none.
 func TestConfigurationsFollowOneAnother(t *testing.T) {
-	o := invariant.NewConfigurations()
-	for i, c := range []invariant.Membership{
+	o := oracle.NewConfigurations()
+	for i, c := range []oracle.Membership{
 		members("vvv", 1, 2, 3), members("vvvl", 1, 2, 3, 4), members("bbbv", 1, 2, 3, 4), members("vvvv", 1, 2, 3, 4),
 		members("dbbb", 1, 2, 3, 4), members("lvvv", 1, 2, 3, 4), members("vvv", 2, 3, 4), members("vvvl", 2, 3, 4, 101),
 	} {
@@ -42,7 +42,7 @@ func TestConfigurationsFollowOneAnother(t *testing.T) {
 	const illegal, reused = "configuration/illegal-step", "configuration/id-reused"
 	for _, bad := range []struct {
 		fingerprint string
-		from, to    invariant.Membership
+		from, to    oracle.Membership
 	}{
 		{illegal, members("vvv", 1, 2, 3), members("vv", 1, 2)},
 		{illegal, members("vvv", 1, 2, 3), members("bbv", 1, 2, 4)},
@@ -54,12 +54,12 @@ func TestConfigurationsFollowOneAnother(t *testing.T) {
 		{reused, members("vl", 1, 9), otherLog},
 		{"configuration/two-on-a-node", members("vv", 1, 2), members("vvl", 1, 2, 102)},
 	} {
-		o := invariant.NewConfigurations()
+		o := oracle.NewConfigurations()
 		green(t, o.ObserveCommitted(a, 0, members("vl", 1, 9)))
 		o.ObserveCommitted(a, 1, bad.from)
 		red(t, bad.fingerprint, a, o.ObserveCommitted(a, 2, bad.to))
 	}
-	o = invariant.NewConfigurations()
+	o = oracle.NewConfigurations()
 	green(t, o.ObserveCommitted(a, 0, members("vvo", 1, 2, 3)))
 	green(t, o.ObserveCommitted(a, 1, members("vv", 1, 2)))
 	green(t, o.ObserveCommitted(a, 2, members("vvl", 1, 2, 103)))
@@ -67,7 +67,7 @@ func TestConfigurationsFollowOneAnother(t *testing.T) {
 
 // Goal: what a replica does with configurations. Method: each observation, right and wrong.
 func TestReplicasFollowTheirConfigurations(t *testing.T) {
-	o := invariant.NewConfigurations()
+	o := oracle.NewConfigurations()
 	three, four := members("vvv", 1, 2, 3), members("vvvl", 1, 2, 3, 4)
 	green(t, o.ObserveInstalled(b, 5, four))
 	green(t, o.ObserveCommitted(a, 0, three))
@@ -83,9 +83,9 @@ func TestReplicasFollowTheirConfigurations(t *testing.T) {
 	green(t, o.ObserveProposer(b, 12, 3, 3))
 	red(t, "configuration/too-early", b, o.ObserveProposer(b, 12, 3, 2))
 	d := replica{Group: 1, Node: 4}
-	green(t, o.ObserveLeader(b, []invariant.Membership{four}))
-	green(t, o.ObserveLeader(d, []invariant.Membership{four, members("bbbv", 1, 2, 3, 4)}))
-	red(t, "configuration/elected-without-vote", d, o.ObserveLeader(d, []invariant.Membership{four}))
+	green(t, o.ObserveLeader(b, []oracle.Membership{four}))
+	green(t, o.ObserveLeader(d, []oracle.Membership{four, members("bbbv", 1, 2, 3, 4)}))
+	red(t, "configuration/elected-without-vote", d, o.ObserveLeader(d, []oracle.Membership{four}))
 	green(t, o.ObserveExcluded(a, 5))
 	red(t, "configuration/excluded-member", a, o.ObserveExcluded(a, 4))
 	o.Forget(1, 15)

@@ -1,6 +1,8 @@
-package invariant
+package oracle
 
-// Names of the oracles.
+import "github.com/holdfastdb/holdfast/testsuite/cluster"
+
+// Names of the oracles for the properties of Raft.
 const (
 	OracleElectionSafety     = "election-safety"
 	OracleLeaderAppendOnly   = "leader-append-only"
@@ -26,20 +28,8 @@ type Entry struct {
 	Hash uint64
 }
 
-// Holding is the state of a log at an index.
-type Holding uint8
-
-const (
-	// Absent: the log has no entry there.
-	Absent Holding = iota
-	// Present: the log has an entry, whose term is known.
-	Present
-	// Compacted: a snapshot or the applied state covers the index; its term is unknown.
-	Compacted
-)
-
 // View looks up an index of a log. The term is valid only for Present.
-type View func(index uint64) (term uint64, holding Holding)
+type View func(index uint64) (term uint64, holding cluster.Holding)
 
 // series holds one T for each index of a group, from the first index not yet forgotten.
 type series[T any] struct {

@@ -1,4 +1,4 @@
-package invariant
+package oracle
 
 import "github.com/holdfastdb/holdfast/checker/verdict"
 
@@ -6,13 +6,13 @@ type groupIndex struct{ group, index uint64 }
 
 // StateHash checks that replicas of a group that have applied the same index hold the same state.
 type StateHash struct {
-	hashes map[groupIndex]stateOf
+	hashes map[groupIndex]hashOf
 }
 
-type stateOf struct{ hash, node uint64 }
+type hashOf struct{ hash, node uint64 }
 
 // NewStateHash returns a new oracle.
-func NewStateHash() *StateHash { return &StateHash{hashes: make(map[groupIndex]stateOf)} }
+func NewStateHash() *StateHash { return &StateHash{hashes: make(map[groupIndex]hashOf)} }
 
 // ObserveStateHash records the hash of a replica's state after it applied an index. Feed every k-th
 // index to bound the cost.
@@ -20,7 +20,7 @@ func (o *StateHash) ObserveStateHash(r Replica, index, hash uint64) *verdict.Vio
 	key := groupIndex{r.Group, index}
 	first, known := o.hashes[key]
 	if !known {
-		o.hashes[key] = stateOf{hash, r.Node}
+		o.hashes[key] = hashOf{hash, r.Node}
 		return nil
 	}
 	if first.hash == hash {

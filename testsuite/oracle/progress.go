@@ -1,4 +1,4 @@
-package invariant
+package oracle
 
 import "github.com/holdfastdb/holdfast/checker/verdict"
 
@@ -15,7 +15,7 @@ type Position struct {
 // acknowledged must survive, which Recovery checks.
 type Progress struct {
 	positions map[Replica]Position
-	matches   map[follower]match
+	matches   map[follower]matched
 }
 
 type follower struct {
@@ -23,11 +23,11 @@ type follower struct {
 	peer   uint64
 }
 
-type match struct{ term, index uint64 }
+type matched struct{ term, index uint64 }
 
 // NewProgress returns a new oracle.
 func NewProgress() *Progress {
-	return &Progress{positions: make(map[Replica]Position), matches: make(map[follower]match)}
+	return &Progress{positions: make(map[Replica]Position), matches: make(map[follower]matched)}
 }
 
 // Observe records a replica's current position.
@@ -59,7 +59,7 @@ func (o *Progress) ObserveRestart(r Replica, now Position) { o.positions[r] = no
 func (o *Progress) ObserveMatch(leader Replica, term, peer, index uint64) *verdict.Violation {
 	key := follower{leader, peer}
 	was := o.matches[key]
-	o.matches[key] = match{term, index}
+	o.matches[key] = matched{term, index}
 	if was.term != term || index >= was.index {
 		return nil
 	}

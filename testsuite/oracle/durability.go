@@ -1,9 +1,10 @@
-package invariant
+package oracle
 
 import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
 // Config is the voters of a group. Outgoing is empty unless a joint change is under way, in which
@@ -31,16 +32,16 @@ func majority(nodes []uint64, first uint64, has func(node uint64) bool) bool {
 	return false
 }
 
-// describe formats for how many of the voters has is true.
-func (c Config) describe(has func(node uint64) bool) string {
-	text := describe(c.Voters, has)
+// describeHolders formats for how many of the voters has is true.
+func (c Config) describeHolders(has func(node uint64) bool) string {
+	text := describeHolders(c.Voters, has)
 	if len(c.Outgoing) > 0 {
-		text += " and " + describe(c.Outgoing, has)
+		text += " and " + describeHolders(c.Outgoing, has)
 	}
 	return text
 }
 
-func describe(nodes []uint64, has func(node uint64) bool) string {
+func describeHolders(nodes []uint64, has func(node uint64) bool) string {
 	count := 0
 	for _, n := range nodes {
 		if has(n) {
@@ -51,7 +52,7 @@ func describe(nodes []uint64, has func(node uint64) bool) string {
 }
 
 // Durable looks up an index in the data that a node would have after a crash now.
-type Durable func(node, index uint64) (term uint64, holding Holding)
+type Durable func(node, index uint64) (term uint64, holding cluster.Holding)
 
 // Durability checks that an acknowledged entry is durable on a quorum when it is acknowledged, and
 // at all later times.
@@ -81,7 +82,7 @@ func (o *Durability) ObserveAck(r Replica, index, term uint64, c Config, durable
 	if durable == nil {
 		return nil
 	}
-	if v := check(r.Group, index, term, c, durable, "acknowledged-early"); v != nil {
+	if v := checkDurable(r.Group, index, term, c, durable, "acknowledged-early"); v != nil {
 		return v.On(r.Group, r.Node)
 	}
 	return nil
@@ -97,23 +98,23 @@ func (o *Durability) Recheck(group, from uint64, c Config, durable Durable) *ver
 		if !known {
 			continue
 		}
-		if v := check(group, index, term, c, durable, "lost"); v != nil {
+		if v := checkDurable(group, index, term, c, durable, "lost"); v != nil {
 			return v
 		}
 	}
 	return nil
 }
 
-func check(group, index, term uint64, c Config, durable Durable, aspect string) *verdict.Violation {
+func checkDurable(group, index, term uint64, c Config, durable Durable, aspect string) *verdict.Violation {
 	has := func(node uint64) bool {
 		have, holding := durable(node, index)
-		return holding == Compacted || (holding == Present && have == term)
+		return holding == cluster.Compacted || (holding == cluster.Present && have == term)
 	}
 	if c.quorum(index, has) {
 		return nil
 	}
 	return verdict.Violationf(OracleDurability, aspect,
-		"group %d: the acknowledged entry %d of term %d is durable on %s only", group, index, term, c.describe(has)).
+		"group %d: the acknowledged entry %d of term %d is durable on %s only", group, index, term, c.describeHolders(has)).
 		On(group, 0)
 }
 

@@ -1,24 +1,25 @@
-package invariant_test
+package oracle_test
 
 import (
 	"testing"
 
-	"github.com/holdfastdb/holdfast/checker/invariant"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/stretchr/testify/require"
 )
 
 // disks are durable logs by node.
-type disks map[uint64]invariant.View
+type disks map[uint64]oracle.View
 
-func (d disks) durable(node, index uint64) (uint64, invariant.Holding) { return d[node](index) }
+func (d disks) durable(node, index uint64) (uint64, cluster.Holding) { return d[node](index) }
 
 // Goal: an acknowledged write is durable on a quorum when it is acknowledged. Method: just enough
 // copies, one too few, one of another term, a compacted one, and a joint configuration.
 func TestAcknowledgedWriteIsDurableOnAQuorum(t *testing.T) {
-	three := invariant.Config{Voters: []uint64{1, 2, 3}}
+	three := oracle.Config{Voters: []uint64{1, 2, 3}}
 	d := disks{1: logOf(0, 1, 2), 2: logOf(0, 1, 1), 3: logOf(0), 4: logOf(0), 5: logOf(2)}
-	ack := func(index, term uint64, c invariant.Config) string {
-		if v := invariant.NewDurability().ObserveAck(a, index, term, c, d.durable); v != nil {
+	ack := func(index, term uint64, c oracle.Config) string {
+		if v := oracle.NewDurability().ObserveAck(a, index, term, c, d.durable); v != nil {
 			require.Equal(t, a.Node, v.Node)
 			return v.Fingerprint
 		}
@@ -28,19 +29,19 @@ func TestAcknowledgedWriteIsDurableOnAQuorum(t *testing.T) {
 	require.Equal(t, "", ack(1, 1, three))
 	require.Equal(t, early, ack(2, 2, three))
 	require.Equal(t, early, ack(3, 2, three))
-	require.Equal(t, early, ack(1, 1, invariant.Config{Voters: []uint64{1, 2, 3, 4}}))
-	require.Equal(t, "", ack(2, 2, invariant.Config{Voters: []uint64{1, 5, 3}}))
-	require.Equal(t, "", ack(1, 1, invariant.Config{Voters: []uint64{1, 2, 3}, Outgoing: []uint64{1, 5, 4}}))
-	require.Equal(t, early, ack(1, 1, invariant.Config{Voters: []uint64{1, 2, 3}, Outgoing: []uint64{1, 3, 4}}))
-	require.Equal(t, early, ack(1, 1, invariant.Config{Voters: []uint64{1, 3, 4}, Outgoing: []uint64{1, 2, 3}}))
+	require.Equal(t, early, ack(1, 1, oracle.Config{Voters: []uint64{1, 2, 3, 4}}))
+	require.Equal(t, "", ack(2, 2, oracle.Config{Voters: []uint64{1, 5, 3}}))
+	require.Equal(t, "", ack(1, 1, oracle.Config{Voters: []uint64{1, 2, 3}, Outgoing: []uint64{1, 5, 4}}))
+	require.Equal(t, early, ack(1, 1, oracle.Config{Voters: []uint64{1, 2, 3}, Outgoing: []uint64{1, 3, 4}}))
+	require.Equal(t, early, ack(1, 1, oracle.Config{Voters: []uint64{1, 3, 4}, Outgoing: []uint64{1, 2, 3}}))
 }
 
 // Goal: an acknowledged write stays durable. Method: a disk loses its end; two terms are
 // acknowledged at one index.
 func TestAcknowledgedWriteStaysDurable(t *testing.T) {
-	three := invariant.Config{Voters: []uint64{1, 2, 3}}
+	three := oracle.Config{Voters: []uint64{1, 2, 3}}
 	d := disks{1: logOf(0, 1, 1, 1), 2: logOf(0, 1, 1, 1), 3: logOf(0)}
-	o := invariant.NewDurability()
+	o := oracle.NewDurability()
 	green(t, o.ObserveAck(a, 1, 1, three, d.durable))
 	green(t, o.ObserveAck(a, 3, 1, three, d.durable))
 	require.EqualValues(t, 3, o.Last(1))
@@ -59,13 +60,13 @@ func TestAcknowledgedWriteStaysDurable(t *testing.T) {
 // more is fine; less is not.
 func TestPromisedTermAndVoteSurvive(t *testing.T) {
 	restart := func(term, vote uint64) string {
-		o := invariant.NewRecovery()
+		o := oracle.NewRecovery()
 		green(t, o.PromiseTerm(a, 4, 1))
 		green(t, o.PromiseTerm(a, 5, 0))
 		green(t, o.PromiseTerm(a, 5, 2))
 		green(t, o.PromiseTerm(a, 5, 0))
 		green(t, o.PromiseTerm(a, 4, 1))
-		if v := o.ObserveRestart(a, invariant.Recovered{Term: term, Vote: vote, Log: logOf(0)}); v != nil {
+		if v := o.ObserveRestart(a, oracle.Recovered{Term: term, Vote: vote, Log: logOf(0)}); v != nil {
 			return v.Fingerprint
 		}
 		return ""
@@ -75,7 +76,7 @@ func TestPromisedTermAndVoteSurvive(t *testing.T) {
 	require.Equal(t, "recovery/term", restart(4, 1))
 	require.Equal(t, "recovery/vote", restart(5, 0))
 	require.Equal(t, "recovery/vote", restart(5, 3))
-	o := invariant.NewRecovery()
+	o := oracle.NewRecovery()
 	green(t, o.PromiseTerm(a, 5, 2))
 	red(t, "recovery/two-votes", a, o.PromiseTerm(a, 5, 3))
 }
@@ -83,11 +84,11 @@ func TestPromisedTermAndVoteSurvive(t *testing.T) {
 // Goal: acknowledged entries survive a restart. Method: the same, a longer and a compacted log are
 // fine; a shorter and a different one are not, until a later leader has replaced them.
 func TestAcknowledgedEntriesSurvive(t *testing.T) {
-	o := invariant.NewRecovery()
+	o := oracle.NewRecovery()
 	o.PromiseEntries(a, 3, 4, 2)
 	o.PromiseEntries(a, 3, 2, 1) // an older one, late
-	restart := func(log invariant.View) string {
-		if v := o.ObserveRestart(a, invariant.Recovered{Term: 9, Log: log}); v != nil {
+	restart := func(log oracle.View) string {
+		if v := o.ObserveRestart(a, oracle.Recovered{Term: 9, Log: log}); v != nil {
 			return v.Fingerprint
 		}
 		return ""
