@@ -168,9 +168,11 @@ func (l *lazyClient) open() (c *client.Client, err error) {
 
 func (l *lazyClient) close() {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.closed = true
-	if l.client != nil {
-		_ = l.client.Close() // it returns nil
+	c := l.client
+	l.mu.Unlock()
+	// Close waits for the network, and calls that arrive meanwhile must fail at once.
+	if c != nil {
+		_ = c.Close() // it returns nil
 	}
 }
