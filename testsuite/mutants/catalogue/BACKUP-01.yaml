@@ -2,7 +2,6 @@ id: BACKUP-01
 title: a backup gets its final name before its content is durable
 origin: own
 source: "BAK-1; many programs rename files without a sync"
-quick: true
 oracles: [snapshot/backup]
 edits:
   - package: kv/backup

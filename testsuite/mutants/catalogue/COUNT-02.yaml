@@ -2,7 +2,6 @@ id: COUNT-02
 title: an increment does not see an earlier increment in the same batch of entries
 origin: own
 source: Holdfast, the writes of one batch
-quick: true
 oracles: [counters, state-hash]
 edits:
   - package: kv/machine

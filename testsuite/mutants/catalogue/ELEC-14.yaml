@@ -3,7 +3,6 @@ title: messages of lower terms get no response, and a rejection does not raise t
 origin: external
 source: "etcd-io/etcd#8501; databendlabs/openraft#1796, PR#1800; canonical/raft#279, PR#280"
 seeds: 20000
-quick: true
 oracles: [liveness]
 specification:
   class: not-safety

@@ -2,7 +2,6 @@ id: ELEC-16
 title: a learner campaigns
 origin: external
 source: "tikv/raft-rs 2d89626; hashicorp/raft 656e6c0 (#483)"
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: not-safety

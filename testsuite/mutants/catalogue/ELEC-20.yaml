@@ -2,7 +2,6 @@ id: ELEC-20
 title: a leader without a quorum stays leader, and prevents elections among the nodes it reaches
 origin: external
 source: "databendlabs/openraft#2080 (+ test #2078/#2079); class described by NEAT"
-quick: true
 oracles: [leadership/without-quorum, liveness]
 specification:
   class: not-safety

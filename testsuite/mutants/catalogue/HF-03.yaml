@@ -3,7 +3,6 @@ title: a leader whose state machine hangs keeps sending heartbeats, but responds
 origin: own
 source: Holdfast, found by review; the class of DISK-13
 oracles: [liveness]
-quick: true
 specification:
   class: not-safety
 edits:

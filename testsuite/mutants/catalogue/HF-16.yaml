@@ -3,7 +3,6 @@ title: a node destroys its replicas on the order of any other node
 origin: own
 source: Holdfast, found by review
 sharded: true
-quick: true
 oracles: [placement]
 specification:
   class: other-layer

@@ -2,7 +2,6 @@ id: LIVE-03
 title: pipelined replication stays wedged after an append or its response was lost
 origin: external
 source: hashicorp/raft#612
-quick: true
 oracles: [liveness]
 specification:
   class: not-safety

@@ -2,7 +2,6 @@ id: MEMB-02
 title: several membership changes may be uncommitted at a time
 origin: external
 source: RedisLabs/raft da936a9 (removals were exempt)
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered

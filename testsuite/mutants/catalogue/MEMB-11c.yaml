@@ -3,7 +3,6 @@ title: a replica counts as present if its node is a member, although its log is 
 origin: external
 source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
 sharded: true
-quick: true
 oracles: [liveness]
 specification:
   class: not-safety

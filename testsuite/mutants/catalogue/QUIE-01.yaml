@@ -3,7 +3,6 @@ title: a leader quiesces although a follower lacks entries
 origin: own
 source: no system in particular
 sharded: true
-quick: true
 oracles: [core-invariant/RAFT-17, liveness]
 specification:
   class: not-safety

@@ -3,7 +3,6 @@ title: a completed write of entries that a snapshot replaced marks the new log a
 origin: external
 source: "etcd-io/etcd#1690"
 oracles: [rules/durable-index]
-quick: true
 specification:
   class: covered
   rule: Acknowledge/entries-durable

@@ -3,7 +3,6 @@ title: clients hash keys over the partitions that exist so far, and nodes do not
 origin: external
 source: "tikv/tikv#14699; bootjp/elastickv a2022834 (#930)"
 sharded: true
-quick: true
 oracles: [routing/two-partitions, linearizability, read-index]
 specification:
   class: other-layer

@@ -2,7 +2,6 @@ id: TTL-05
 title: a write that should preserve the TTL of its key removes it
 origin: own
 source: "Holdfast: INCR of Redis clients"
-quick: true
 oracles: [liveness]
 edits:
   - package: kv/machine

@@ -2,7 +2,6 @@ id: TTL-06
 title: a key that is written twice in one command gets the TTL of the first write
 origin: own
 source: "Holdfast: pipelines of Redis clients"
-quick: true
 oracles: [leases]
 edits:
   - package: kv/machine

@@ -6,7 +6,6 @@ origin: external
 source: "etcd-io/etcd#10686"
 sharded: true
 oracles: [model]
-quick: true
 edits:
   - package: kv/machine
     func: expiryTable.sweepLeases

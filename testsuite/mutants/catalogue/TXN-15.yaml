@@ -3,7 +3,6 @@ title: reads of several partitions are not read a second time
 origin: external
 source: "VoltDB 6.3"
 sharded: true
-quick: true
 oracles: [serializability]
 specification:
   class: outside

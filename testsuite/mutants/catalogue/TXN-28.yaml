@@ -6,7 +6,6 @@ origin: external
 source: "redis/redis#9068"
 sharded: true
 oracles: [model]
-quick: true
 specification:
   class: outside
   reason: The specification of two-phase commit does not include the expiry of keys.

@@ -6,7 +6,6 @@ origin: external
 source: "surrealdb/surrealkv#18"
 sharded: true
 oracles: [model]
-quick: true
 specification:
   class: outside
   reason: The specification of two-phase commit does not include the results of operations.

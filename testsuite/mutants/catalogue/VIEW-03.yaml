@@ -2,7 +2,6 @@ id: VIEW-03
 title: a leader takes its view for a cluster snapshot before all entries of its log are applied
 origin: own
 source: "the write barrier of kv/replica: entries appended before writes were paused may be committed later"
-quick: true
 oracles: [snapshot]
 specification:
   class: other-layer

@@ -3,7 +3,6 @@ title: a client confirms a partition's snapshot before all partitions have taken
 origin: own
 source: "CORE-20: there must be a point in time between the last take and the first confirmation"
 sharded: true
-quick: true
 oracles: [snapshot/no-moment]
 edits:
   - package: kv/client/core

@@ -4,7 +4,6 @@ title: a backward page of a snapshot repeats the last key of the previous page
 origin: external
 source: "scylladb/scylladb#12180"
 oracles: [snapshot]
-quick: true
 edits:
   - package: kv/machine
     func: readPage

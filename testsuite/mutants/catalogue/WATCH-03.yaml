@@ -2,7 +2,6 @@ id: WATCH-03
 title: the position in a watch response is one entry ahead of its changes
 origin: external
 source: "etcd#15220: progress ran ahead of events"
-quick: true
 oracles: [watch, liveness]
 specification:
   class: other-layer

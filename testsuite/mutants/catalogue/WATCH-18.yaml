@@ -2,7 +2,6 @@ id: WATCH-18
 title: a restarted leader resets the watches whose changes are still in its log
 origin: own
 source: "HUB-6: the effects of entries were only kept in memory"
-quick: true
 oracles: [rules/needless-reset]
 specification:
   class: other-layer
