@@ -140,7 +140,7 @@ func notApplied(ctx context.Context, err error) error {
 func describe(err, cause error) string {
 	detail, ok := errors.AsType[*core.Error](err)
 	switch {
-	case errors.Is(cause, context.DeadlineExceeded), ok && detail.Reason == core.ReasonDeadline:
+	case errors.Is(cause, context.DeadlineExceeded), ok && (detail.Reason == core.ReasonDeadline || errors.Is(err, context.DeadlineExceeded)):
 		message := "the cluster did not respond in time"
 		if ok && detail.LastEndpoint >= 0 {
 			message += fmt.Sprintf(" (last response: %s)", cmp.Or(detail.LastMessage, detail.LastCode.String()))

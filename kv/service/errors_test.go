@@ -54,6 +54,13 @@ func TestErrorsAreClassified(t *testing.T) {
 	}
 }
 
+// The Go client reports a deadline of its context as a cancellation.
+func TestATimeoutIsNotCalledACancellation(t *testing.T) {
+	canceled := &core.Error{Reason: core.ReasonCanceled, LastEndpoint: -1}
+	got := Classify(failure(context.DeadlineExceeded, canceled), nil)
+	require.Contains(t, got.Message, "the cluster did not respond in time")
+}
+
 func TestDenialsAreClassified(t *testing.T) {
 	require.Equal(t, Unavailable, Denial(auth.ErrNoList).Code)
 	require.Equal(t, Unauthenticated, Denial(auth.ErrSecret).Code)
