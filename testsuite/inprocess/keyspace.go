@@ -33,7 +33,7 @@ type keyspace struct {
 
 func newKeyspace(r *Run) *Activity {
 	s := r.Stream("keyspace")
-	if s.IntN(3) > 0 || r.Plan.Upgrade != nil || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(3) == 2 || r.Plan.Upgrade != nil || planHas(r.Plan, plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {
@@ -64,6 +64,9 @@ func newKeyspace(r *Run) *Activity {
 	}}
 }
 
+// fewKeys is the number of keys before each deletion but the first.
+const fewKeys = 6
+
 func (k *keyspace) run(ctx context.Context) {
 	defer k.takeLocks(ctx)()
 	flush := func(command string) func() bool { return func() bool { return k.send(command) == "OK" } }
@@ -83,7 +86,7 @@ func (k *keyspace) run(ctx context.Context) {
 	for _, i := range k.random.Perm(len(names)) {
 		k.useManyKeys(size)
 		k.wipe(ctx, names[i], wipes[names[i]])
-		size = 6
+		size = fewKeys
 	}
 	k.expect("OK", "QUIT")
 }
@@ -135,16 +138,22 @@ func (k *keyspace) useManyKeys(n int) {
 		{fmt.Sprint(left), "KEYS", []string{prefix + "*"}},
 	} {
 		reply := k.send(append([]string{c.command}, c.args...)...)
-		if _, failed := reply.(resp.Error); failed { // small limits can cause that
+		if isTransient(reply) { // slow nodes and small limits can cause that
 			k.node.cluster.run.Logf("%s of %d arguments has failed: %v", c.command, len(c.args), reply)
 			k.ended = false
 			return
 		}
 		k.compare(reply, c.want, []string{c.command, c.args[0]})
 	}
-	if !k.ended {
+	if !k.ended && n > fewKeys {
 		k.node.cluster.run.Count("keys of large Redis commands compared", int64(n))
 	}
+}
+
+// isTransient reports whether a reply is an error after which a client may try again.
+func isTransient(reply any) bool {
+	text, _ := reply.(resp.Error)
+	return strings.HasPrefix(string(text), "UNAVAILABLE ") || strings.HasPrefix(string(text), "UNKNOWN ")
 }
 
 // versions returns the version of each key, or nil.
