@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // SRV-8: a copy of a cluster's data directories stays separate from the original: both continue,

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -25,7 +26,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/storage"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // settingTest starts a node to see where one setting arrives. The node is the only member of an

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/output"
+	"github.com/holdfastdb/holdfast/internal/output"
 )
 
 // Goal: nodes that are stopped gracefully lose nothing, and the others continue. Method: stop the

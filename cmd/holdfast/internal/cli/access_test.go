@@ -20,8 +20,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cli"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // newApp returns the program with the given streams and environment.

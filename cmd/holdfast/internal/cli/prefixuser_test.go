@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/testsuite/output"
+	"github.com/holdfastdb/holdfast/internal/output"
 )
 
 // startWithPrefixUser starts a secure cluster with a user who has the given permissions for "job/".

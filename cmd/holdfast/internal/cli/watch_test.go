@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/testsuite/output"
+	"github.com/holdfastdb/holdfast/internal/output"
 )
 
 // watchUntil runs `holdfast watch` until done returns true for its output, then interrupts it and

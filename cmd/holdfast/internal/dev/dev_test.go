@@ -20,8 +20,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

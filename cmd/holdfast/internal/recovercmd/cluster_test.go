@@ -14,13 +14,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/kv/server/servertest"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // hang only ends tests that hang; it says nothing about a busy machine.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // SERVE-6: a node whose cluster has no majority yet is ready: it serves its port. The service
