@@ -94,10 +94,7 @@ func (g *guarded) token() string {
 func (g *guarded) tokenFile() string { return filepath.Join(g.dir, "token") }
 
 func (g *guarded) dial(dir, tokenFile string) *client.Client {
-	c, err := client.Dial(g.t.Context(), client.Config{Endpoints: []string{g.members[1]}, RequestTimeout: hang, TLSDir: dir, TokenFile: tokenFile})
-	require.NoError(g.t, err)
-	g.t.Cleanup(func() { _ = c.Close() })
-	return c
+	return g.client(client.Config{RequestTimeout: hang, TLSDir: dir, TokenFile: tokenFile})
 }
 
 // withToken returns a client that has no certificate.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -34,32 +35,31 @@ func TestAddressBookFollowsTheMembers(t *testing.T) {
 	ended := make(chan struct{})
 	go func() { book.run(); close(ended) }()
 
-	book.changed(map[env.NodeID]string{1: "127.0.0.1:1", 2: "127.0.0.1:2"})
+	one, two, three := testport.Address(t), testport.Address(t), testport.Address(t)
+	book.changed(map[env.NodeID]string{1: one, 2: two})
 	eventually(t, func() bool {
 		written, err := datadir.ReadPeers(fs, "/data")
 		require.NoError(t, err)
-		return written[2] == "127.0.0.1:2"
+		return written[2] == two
 	})
-	book.changed(map[env.NodeID]string{1: "127.0.0.1:1", 2: "", 3: "127.0.0.1:3", 4: ""})
-	require.Equal(t, map[env.NodeID]string{2: "127.0.0.1:2", 3: "127.0.0.1:3"}, peers.Addresses())
+	book.changed(map[env.NodeID]string{1: one, 2: "", 3: three, 4: ""})
+	require.Equal(t, map[env.NodeID]string{2: two, 3: three}, peers.Addresses())
 	book.end()
 	<-ended
 	written, err := datadir.ReadPeers(fs, "/data")
 	require.NoError(t, err)
-	require.Equal(t, map[env.NodeID]string{1: "127.0.0.1:1", 2: "127.0.0.1:2", 3: "127.0.0.1:3"}, written)
+	require.Equal(t, map[env.NodeID]string{1: one, 2: two, 3: three}, written)
 }
 
 // SRV-6: a node whose list is out of date finds its cluster through its saved addresses, and one
 // whose saved addresses are out of date through its list.
 func TestNodeFindsItsClusterThroughEither(t *testing.T) {
 	t.Parallel()
-	const dead = "127.0.0.1:1"
+	dead := testport.Address(t)
 	for name, test := range map[string]struct{ listed, written bool }{"written": {false, true}, "listed": {true, false}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, 2)
-			c.start(1, true)
-			c.start(2, true)
+			c := startCluster(t, 2, nil)
 			c.put(1, "k", "v")
 			c.stop(1)
 			pick := func(right bool) string {
@@ -71,9 +71,7 @@ func TestNodeFindsItsClusterThroughEither(t *testing.T) {
 			cfg := c.config(1, false)
 			require.NoError(t, datadir.WritePeers(osio.RealFS(), cfg.Dir, map[env.NodeID]string{2: pick(test.written)}))
 			cfg.Members = map[env.NodeID]string{1: c.members[1], 2: pick(test.listed)}
-			s, err := Start(cfg)
-			require.NoError(t, err)
-			c.servers[1] = s
+			s := c.startWith(cfg)
 			eventually(t, func() bool { return s.peers.Stats(2, env.ChannelControl).Connected })
 			c.put(2, "both", "are needed")
 		})
@@ -83,16 +81,13 @@ func TestNodeFindsItsClusterThroughEither(t *testing.T) {
 // SRV-6: an unreadable PEERS is logged, and the node starts with its list.
 func TestDamagedAddressBookIsHarmless(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	c.stop(1)
 	cfg := c.config(1, false)
 	require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, "PEERS"), []byte("rubbish"), 0o600))
 	log := &output.Buffer{}
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
-	s, err := Start(cfg)
-	require.NoError(t, err)
-	c.servers[1] = s
+	c.startWith(cfg)
 	c.put(1, "k", "v")
 	require.True(t, strings.Contains(log.String(), "cannot read the saved addresses"))
 }

@@ -17,10 +17,7 @@ func BenchmarkStream(b *testing.B) {
 }
 
 func benchmarkStream(b *testing.B, kind kvpb.RequestKind) {
-	c := newCluster(b, 3)
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(b, 3, nil)
 	stream, err := c.clients[c.leader()].Stream(b.Context())
 	require.NoError(b, err)
 	op := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: []byte("0123456789abcdef"), Value: make([]byte, 256)}

@@ -1,10 +1,8 @@
 package server
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,13 +21,9 @@ import (
 // scrape returns the samples of a node, by name with labels.
 func scrape(t *testing.T, s *Server) map[string]float64 {
 	t.Helper()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get("http://" + s.MetricsAddr() + "/metrics")
-	require.NoError(t, err)
-	defer resp.Body.Close()
+	_, body := httpGet(t, s, "/metrics")
 	samples := map[string]float64{}
-	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
-		line := lines.Text()
+	for line := range strings.SplitSeq(body, "\n") {
 		if at := strings.LastIndexByte(line, ' '); at > 0 && line[0] != '#' {
 			value, err := strconv.ParseFloat(line[at+1:], 64)
 			require.NoError(t, err, line)
@@ -43,58 +37,51 @@ func scrape(t *testing.T, s *Server) map[string]float64 {
 // a silent node, in a cluster of either kind.
 func TestOneNodeReportsTheStateOfTheCluster(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 3} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 3)
-			c.tune = func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0" }
-			for id := range c.members {
-				c.start(id, true)
-			}
-			c.awaitReady(1, 2, 3)
-			groups := float64(1)
-			if partitions > 0 {
-				groups = float64(partitions + 1)
-			}
-			// reports returns what the nodes report together, and who says how many nodes are up.
-			reports := func() (all map[string]float64, from []env.NodeID) {
-				all = map[string]float64{}
-				for id, s := range c.servers {
-					samples := scrape(t, s)
-					require.Equal(t, float64(1), samples[`holdfast_build_info{go="`+runtime.Version()+`",version="test"}`])
-					require.Less(t, samples["holdfast_disk_free_bytes"], samples["holdfast_disk_size_bytes"])
-					for name, value := range samples {
-						all[name] += value
-					}
-					if _, ok := samples[`holdfast_nodes{state="up"}`]; ok {
-						from = append(from, id)
-					}
+	forPartitions(t, []int{0, 3}, func(t *testing.T, partitions int) {
+		c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0" })
+		c.awaitReady(1, 2, 3)
+		groups := float64(1)
+		if partitions > 0 {
+			groups = float64(partitions + 1)
+		}
+		// reports returns what the nodes report together, and who says how many nodes are up.
+		reports := func() (all map[string]float64, from []env.NodeID) {
+			all = map[string]float64{}
+			for id, s := range c.servers {
+				samples := scrape(t, s)
+				require.Equal(t, float64(1), samples[`holdfast_build_info{go="`+runtime.Version()+`",version="test"}`])
+				require.Less(t, samples["holdfast_disk_free_bytes"], samples["holdfast_disk_size_bytes"])
+				for name, value := range samples {
+					all[name] += value
 				}
-				return all, from
-			}
-			var driver env.NodeID
-			eventually(t, func() bool {
-				all, from := reports()
-				if len(from) == 1 {
-					driver = from[0]
+				if _, ok := samples[`holdfast_nodes{state="up"}`]; ok {
+					from = append(from, id)
 				}
-				return len(from) == 1 && all[`holdfast_partitions{phase="ok"}`] == groups && all[`holdfast_nodes{state="up"}`] == 3 &&
-					all["holdfast_groups_leaderless"] == 0 && all["holdfast_groups_led"] == groups
-			})
-
-			other := driver%3 + 1
-			c.kill(other)
-			eventually(t, func() bool {
-				all, _ := reports()
-				return all[`holdfast_nodes{state="up"}`] == 2 && all[`holdfast_nodes{state="silent"}`] == 1 && all[`holdfast_partitions{phase="under-replicated"}`] == groups
-			})
-			c.kill(other%3 + 1)
-			eventually(t, func() bool {
-				all, from := reports()
-				return len(from) == 0 && all["holdfast_groups_leaderless"] == groups
-			})
+			}
+			return all, from
+		}
+		var driver env.NodeID
+		eventually(t, func() bool {
+			all, from := reports()
+			if len(from) == 1 {
+				driver = from[0]
+			}
+			return len(from) == 1 && all[`holdfast_partitions{phase="ok"}`] == groups && all[`holdfast_nodes{state="up"}`] == 3 &&
+				all["holdfast_groups_leaderless"] == 0 && all["holdfast_groups_led"] == groups
 		})
-	}
+
+		other := driver%3 + 1
+		c.kill(other)
+		eventually(t, func() bool {
+			all, _ := reports()
+			return all[`holdfast_nodes{state="up"}`] == 2 && all[`holdfast_nodes{state="silent"}`] == 1 && all[`holdfast_partitions{phase="under-replicated"}`] == groups
+		})
+		c.kill(other%3 + 1)
+		eventually(t, func() bool {
+			all, from := reports()
+			return len(from) == 0 && all["holdfast_groups_leaderless"] == groups
+		})
+	})
 }
 
 // MON-3: alerts and dashboard name metrics, and values of their labels, that nodes have. A new name

@@ -12,11 +12,7 @@ import (
 // Increments of several clients add up, and an impossible one is an error that says why.
 func TestIncrementsAddUp(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, withPartitions(4))
 	const clients, times = 4, 25
 	var all sync.WaitGroup
 	for range clients {

@@ -18,13 +18,18 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node"
 )
 
+// putItems returns a put of an empty value for each key.
+func putItems(keys [][]byte) []client.Item {
+	items := make([]client.Item, len(keys))
+	for i, key := range keys {
+		items[i] = client.Item{Kind: client.KindPut, Key: key}
+	}
+	return items
+}
+
 func putNumbered(t *testing.T, cl *client.Client, prefix string, n int) {
 	for keys := range slices.Chunk(numberedKeys(prefix, n), 1000) {
-		items := make([]client.Item, len(keys))
-		for i, key := range keys {
-			items[i] = client.Item{Kind: client.KindPut, Key: key}
-		}
-		_, err := cl.MultiPut(t.Context(), items)
+		_, err := cl.MultiPut(t.Context(), putItems(keys))
 		require.NoError(t, err)
 	}
 }
@@ -73,7 +78,8 @@ func TestRangesAreDeletedAtomically(t *testing.T) {
 	for name, layout := range listLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, cl := foundWith(t, layout)
+			c := startCluster(t, 3, layout)
+			cl := c.patientClient()
 			c.awaitLevel()
 			requireAtomicDelete(t, cl, "k", 1500)
 			requireAtomicDelete(t, cl, "{tag}", 300)
@@ -85,7 +91,7 @@ func TestRangesAreDeletedAtomically(t *testing.T) {
 func TestAHundredThousandKeysAreDeletedAtomically(t *testing.T) {
 	t.Parallel()
 	c, _ := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 2 })
-	requireAtomicDelete(t, c.client(client.Config{RequestTimeout: hang}), "k", 100_000)
+	requireAtomicDelete(t, c.patientClient(), "k", 100_000)
 }
 
 // The limit applies to all partitions together. No way of deleting all keys ends a lease or a lock.
@@ -97,7 +103,7 @@ func TestLargeRangesAreOnlyDeletedInSteps(t *testing.T) {
 			cfg.RedisAddress, cfg.RedisTimeout, cfg.Tuning.MaxLevel = "127.0.0.1:0", hang, level
 			cfg.Tuning.Node = func(cfg *node.Config, _ *node.Deps) { cfg.Tuning.Txn.DeletedKeys = limit }
 		})
-		cl, s, ctx := c.client(client.Config{RequestTimeout: hang}), via[1], t.Context()
+		cl, s, ctx := c.patientClient(), via[1], t.Context()
 		must(cl.Lock(ctx, "job", client.LockOptions{TTL: time.Hour}))
 		s.grant(hourMs)
 		reserved := countKeys(t, cl, "")
@@ -125,17 +131,15 @@ func TestLargeRangesAreOnlyDeletedInSteps(t *testing.T) {
 // time, and they get theirs.
 func TestABusyRangeIsDeleted(t *testing.T) {
 	t.Parallel()
-	c, cl := foundWith(t, listLayouts["key tags"])
+	c := startCluster(t, 3, listLayouts["key tags"])
+	cl := c.patientClient()
 	c.awaitLevel()
 	ctx, stop := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	defer func() { stop(); writers.Wait() }()
 	const width = 12
 	for w := range 8 {
-		var items []client.Item
-		for _, key := range slices.Concat(numberedKeys(fmt.Sprintf("k%d/", w), width), numberedKeys(fmt.Sprintf("{tag}%d/", w), width)) {
-			items = append(items, client.Item{Kind: client.KindPut, Key: key})
-		}
+		items := putItems(slices.Concat(numberedKeys(fmt.Sprintf("k%d/", w), width), numberedKeys(fmt.Sprintf("{tag}%d/", w), width)))
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				_, _ = cl.Batch(ctx, items) // it only fails at the end of the test

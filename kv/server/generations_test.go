@@ -23,7 +23,7 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
-	_, old := found(t, 1, 0, client.Config{})
+	old := startCluster(t, 1, withPartitions(0)).client(client.Config{})
 	_, err := old.PutWithTTL(ctx, []byte("session"), nil, time.Hour)
 	require.NoError(t, err)
 	_, err = old.Put(ctx, []byte("setting"), nil)
@@ -36,7 +36,7 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 
 	last := held.Token()
 	for _, partitions := range []int{2, 0} {
-		_, c := found(t, 1, partitions, client.Config{})
+		c := startCluster(t, 1, withPartitions(partitions)).client(client.Config{})
 		restoreInto(ctx, t, c, backup, base)
 		pairs, _ := backupOf(ctx, t, c)
 		require.Len(t, pairs, 2)
@@ -64,7 +64,7 @@ func TestRaisingVersionsKeepsWatchesExact(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
-	_, c := found(t, 1, 2, client.Config{})
+	c := startCluster(t, 1, withPartitions(2)).client(client.Config{})
 	var token []byte
 	for changes, err := range c.Watch(ctx, client.WatchSpec{}) {
 		require.NoError(t, err)

@@ -24,13 +24,8 @@ func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 	c.awaitWhole(5)
 	s, ctx := clients[1], t.Context()
 	c.put(1, "k", "v")
-	newLease := func() string { return must(s.GrantLease(ctx, &storepb.GrantLeaseRequest{TtlMs: 3_600_000})).Lease }
-	must(s.Lock(ctx, &storepb.LockRequest{Name: "job", Lease: newLease()}))
-	waiter, lease := make(chan error, 1), newLease()
-	go func() {
-		_, err := s.Lock(ctx, &storepb.LockRequest{Name: "job", Lease: lease, WaitMs: 3_600_000})
-		waiter <- err
-	}()
+	must(s.lock(ctx, "job", s.grant(hourMs), 0))
+	waiter := s.lockLater(ctx, "job", s.grant(hourMs))
 	watch := must(s.Watch(ctx, &storepb.WatchRequest{Keys: [][]byte{[]byte("k")}}))
 	must(watch.Recv())
 	health := must(healthpb.NewHealthClient(dialNode(t, c.members[1], nil)).Watch(ctx, &healthpb.HealthCheckRequest{}))
@@ -44,7 +39,7 @@ func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 		_, err = watch.Recv()
 	}
 	require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
-	err = <-waiter
+	_, err = waiter()
 	require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
 	_, err = s.Get(ctx, &storepb.GetRequest{Key: []byte("k")})
 	requireRejected(t, err, codes.Unavailable, "cannot reach a majority")

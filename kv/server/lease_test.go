@@ -23,11 +23,7 @@ func (c *cluster) gone(key string) {
 // keys with their own TTL.
 func TestKeysExpire(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, withPartitions(4))
 	cl, ctx := c.connect(), t.Context()
 	_, err := cl.Lease(time.Millisecond)
 	require.ErrorContains(t, err, "at least 1s")

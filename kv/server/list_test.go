@@ -26,15 +26,6 @@ var listLayouts = map[string]func(*Config){
 	"key tags":    func(cfg *Config) { cfg.Partitions, cfg.SpreadLeaders, cfg.KeyTags = 8, true, true },
 }
 
-func foundWith(t *testing.T, tune func(*Config)) (*cluster, *client.Client) {
-	c := newCluster(t, 3)
-	c.tune = tune
-	for id := range c.members {
-		c.start(id, true)
-	}
-	return c, c.client(client.Config{RequestTimeout: hang})
-}
-
 // expectedList applies a ListSpec to sorted pairs.
 func expectedList(all []client.Pair, spec client.ListSpec) (want client.Result) {
 	size := 0
@@ -65,7 +56,7 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 	for name, tune := range listLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, cl := foundWith(t, tune)
+			cl := startCluster(t, 3, tune).patientClient()
 			rng := rand.New(rand.NewPCG(1, 2))
 			key := func(i int) []byte { return fmt.Appendf(nil, "{%c}/%04d", 'a'+i/1200, i) }
 			var items []client.Item
@@ -108,7 +99,8 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	for _, name := range []string{"one leader", "all leaders"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, cl := foundWith(t, listLayouts[name])
+			c := startCluster(t, 3, listLayouts[name])
+			cl := c.patientClient()
 			const tokens = 4
 			key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
 			ctx, stop := context.WithCancel(t.Context())
@@ -143,7 +135,8 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 
 func TestEveryNodeServesAPlainListCall(t *testing.T) {
 	t.Parallel()
-	c, cl := foundWith(t, listLayouts["all leaders"])
+	c := startCluster(t, 3, listLayouts["all leaders"])
+	cl := c.patientClient()
 	for _, key := range []string{"a/2", "a/1", "a/3", "b"} {
 		_, err := cl.Put(t.Context(), []byte(key), bytes.Repeat([]byte(key[:1]), 1<<20))
 		require.NoError(t, err)
@@ -177,16 +170,12 @@ func TestEveryNodeServesAPlainListCall(t *testing.T) {
 // none.
 func TestSmallRangeIsDeletedAtomically(t *testing.T) {
 	t.Parallel()
-	_, cl := foundWith(t, func(cfg *Config) {
+	cl := startCluster(t, 3, func(cfg *Config) {
 		cfg.Partitions, cfg.SpreadLeaders, cfg.Tuning.MaxLevel = 8, true, feature.LevelBounds
-	})
+	}).patientClient()
 	const keys = 127
 	spec := client.ListSpec{Prefix: []byte("k"), CountOnly: true}
-	var items []client.Item
-	for i := range keys {
-		items = append(items, client.Item{Kind: client.KindPut, Key: fmt.Append(nil, "k", i)})
-	}
-	_, err := cl.Batch(t.Context(), items)
+	_, err := cl.Batch(t.Context(), putItems(numberedKeys("k", keys)))
 	require.NoError(t, err)
 	var deleting sync.WaitGroup
 	defer deleting.Wait()
@@ -196,9 +185,7 @@ func TestSmallRangeIsDeletedAtomically(t *testing.T) {
 		}
 	})
 	for left := keys; left > 0 && !t.Failed(); {
-		res, err := cl.List(t.Context(), spec)
-		require.NoError(t, err)
-		left = res.Count
+		left = countKeys(t, cl, "k")
 		require.Contains(t, []int{0, keys}, left)
 	}
 }

@@ -26,11 +26,7 @@ func TestLocksExclude(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, 3)
-			c.tune = tune
-			for id := range c.members {
-				c.start(id, true)
-			}
+			c := startCluster(t, 3, tune)
 			c.awaitLevel()
 			const clients, times = 3, 4
 			var all sync.WaitGroup
@@ -78,8 +74,7 @@ func TestLocksExclude(t *testing.T) {
 // not exist, as after a restore, blocks nobody forever.
 func TestLocksOfTheDeadPassOn(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	dead, alive := c.connect(), c.connect()
 	o := client.LockOptions{TTL: time.Second}
 	_, err := alive.Put(t.Context(), []byte("lock/{job}/restored"), []byte("8000000000000001 "))
@@ -170,8 +165,7 @@ func TestRemovedLockKeysAreNoticed(t *testing.T) {
 
 func TestTryLockDoesNotWait(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	ctx, cl, o := t.Context(), c.connect(), client.LockOptions{TTL: hang}
 	require.NoError(t, errOf(cl.Put(ctx, []byte("lock/{job}/restored"), []byte("8000000000000001 "))))
 	require.NoError(t, errOf(cl.TryLock(ctx, "job}/other", o)))
@@ -190,8 +184,7 @@ func TestTryLockDoesNotWait(t *testing.T) {
 // A waiter whose lease ends during an outage gets the lock afterwards.
 func TestWaitersOutliveAnOutage(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	cl := c.connect()
 	holder, err := cl.Lock(t.Context(), "job", client.LockOptions{TTL: hang})
 	require.NoError(t, err)

@@ -28,8 +28,7 @@ func (c countedConn) Read(p []byte) (int, error) {
 // 50 KB, whose keys have the lease of the holder.
 func TestLongLockQueuesAreNotRead(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	ctx, o := t.Context(), client.LockOptions{TTL: 100 * hang, Value: []byte("first")}
 	other := c.connect()
 	holder, err := other.Lock(ctx, "job", o)
@@ -42,15 +41,13 @@ func TestLongLockQueuesAreNotRead(t *testing.T) {
 	require.NoError(t, errOf(other.Do(ctx, client.Op{Kind: client.KindMultiPut, Items: waiters})))
 
 	var received atomic.Int64
-	cl, err := client.Dial(ctx, client.Config{
-		Endpoints: []string{c.members[1]}, RequestTimeout: hang,
+	cl := c.client(client.Config{
+		RequestTimeout: hang,
 		Dialer: func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 			return countedConn{conn, &received}, err
 		},
 	})
-	require.NoError(t, err)
-	defer cl.Close()
 	value, token, err := cl.Holder(ctx, "job")
 	require.NoError(t, err)
 	require.Equal(t, []any{"first", holder.Token()}, []any{string(value), token})

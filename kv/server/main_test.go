@@ -5,9 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -97,6 +100,31 @@ func newCluster(t testing.TB, n int) *cluster {
 	return c
 }
 
+// startCluster starts a new cluster. It does not wait for a leader. tune may be nil.
+func startCluster(t testing.TB, n int, tune func(*Config)) *cluster {
+	t.Helper()
+	c := newCluster(t, n)
+	c.tune = tune
+	for id := range c.members {
+		c.start(id, true)
+	}
+	return c
+}
+
+func withPartitions(n int) func(*Config) {
+	return func(cfg *Config) { cfg.Partitions = n }
+}
+
+// forPartitions runs a parallel subtest for each number of partitions.
+func forPartitions(t *testing.T, counts []int, test func(t *testing.T, partitions int)) {
+	for _, partitions := range counts {
+		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
+			t.Parallel()
+			test(t, partitions)
+		})
+	}
+}
+
 func (c *cluster) config(id env.NodeID, fresh bool) Config {
 	cfg := Config{
 		Node: id, ClusterName: "test", Version: "test", Members: c.members,
@@ -123,10 +151,36 @@ func (c *cluster) config(id env.NodeID, fresh bool) Config {
 
 func (c *cluster) start(id env.NodeID, fresh bool) *Server {
 	c.t.Helper()
-	s, err := Start(c.config(id, fresh))
+	return c.startWith(c.config(id, fresh))
+}
+
+func (c *cluster) startWith(cfg Config) *Server {
+	c.t.Helper()
+	s, err := Start(cfg)
 	require.NoError(c.t, err)
-	c.servers[id] = s
+	c.servers[cfg.Node] = s
 	return s
+}
+
+// client returns a Go client. Unless cfg has endpoints, it only knows node 1.
+func (c *cluster) client(cfg client.Config) *client.Client {
+	if cfg.Endpoints == nil {
+		cfg.Endpoints = []string{c.members[1]}
+	}
+	cl, err := client.Dial(c.t.Context(), cfg)
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = cl.Close() })
+	return cl
+}
+
+// patientClient returns a Go client that only knows node 1, and whose requests do not time out.
+func (c *cluster) patientClient() *client.Client {
+	return c.client(client.Config{RequestTimeout: hang})
+}
+
+// connect is like patientClient, but the client knows all nodes.
+func (c *cluster) connect() *client.Client {
+	return c.client(client.Config{Endpoints: slices.Collect(maps.Values(c.members)), RequestTimeout: hang})
 }
 
 // stop ends a node gracefully.
@@ -147,10 +201,8 @@ func (c *cluster) leader() (leader env.NodeID) {
 	c.t.Helper()
 	eventually(c.t, func() bool {
 		leader = 0
-		for _, s := range c.servers {
-			st, err := s.Status(c.t.Context())
-			require.NoError(c.t, err)
-			l := env.NodeID(st.Groups[0].LeaderNode)
+		for id := range c.servers {
+			l := env.NodeID(c.status(id).Groups[0].LeaderNode)
 			if c.servers[l] == nil || (leader != 0 && leader != l) {
 				return false
 			}

@@ -64,18 +64,14 @@ func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 	for id := env.NodeID(1); id <= 2; id++ {
 		cfg := c.config(id, true)
 		cfg.Members = map[env.NodeID]string{1: all[1], 2: all[2]}
-		s, err := Start(cfg)
-		require.NoError(t, err)
-		c.servers[id] = s
+		c.startWith(cfg)
 	}
 	c.put(1, "k", "v")
 
 	cfg := c.config(3, false)
 	cfg.Join = true
-	s, err := Start(cfg)
-	require.NoError(t, err)
-	c.servers[3] = s
-	_, err = c.clients[3].Get(t.Context(), &kvpb.GetRequest{Key: []byte("k")})
+	c.startWith(cfg)
+	_, err := c.clients[3].Get(t.Context(), &kvpb.GetRequest{Key: []byte("k")})
 	require.ErrorContains(t, err, "not a member of the cluster yet")
 	c.change(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Add{Add: &kvpb.AddMember{
 		Node: 3, Address: all[3], Store: c.status(3).Store,
@@ -89,9 +85,7 @@ func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 	c.stop(3)
 	cfg = c.config(3, false)
 	cfg.Members = map[env.NodeID]string{3: all[3]}
-	s, err = Start(cfg)
-	require.NoError(t, err)
-	c.servers[3] = s
+	c.startWith(cfg)
 	c.kill(2)
 	c.put(3, "needs", "both")
 	c.start(2, false)
@@ -189,11 +183,7 @@ func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 func TestLeaseReadsAreAnOption(t *testing.T) {
 	t.Parallel()
 	for _, on := range []bool{true, false} {
-		c := newCluster(t, 3)
-		c.tune = func(cfg *Config) { cfg.LeaseReads, cfg.MaxClockDrift = on, 10_000 }
-		for id := range c.members {
-			c.start(id, true)
-		}
+		c := startCluster(t, 3, func(cfg *Config) { cfg.LeaseReads, cfg.MaxClockDrift = on, 10_000 })
 		leader := c.leader()
 		c.put(leader, "k", "v")
 		if on {

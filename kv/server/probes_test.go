@@ -2,7 +2,6 @@ package server
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -16,18 +15,25 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-// probe returns the answer of a node to /livez or /readyz.
-func probe(t *testing.T, s *Server, path string) (ok bool, body string) {
+// httpGet fetches a path from the HTTP listener of a node.
+func httpGet(t *testing.T, s *Server, path string) (code int, body string) {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Get("http://" + s.MetricsAddr() + path)
 	require.NoError(t, err)
 	defer resp.Body.Close()
-	line, err := io.ReadAll(resp.Body)
+	data, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
-	require.Contains(t, []int{http.StatusOK, http.StatusServiceUnavailable}, resp.StatusCode)
-	require.Equal(t, 1, strings.Count(string(line), "\n"))
-	return resp.StatusCode == http.StatusOK, strings.TrimSpace(string(line))
+	return resp.StatusCode, string(data)
+}
+
+// probe returns the answer of a node to /livez or /readyz.
+func probe(t *testing.T, s *Server, path string) (ok bool, body string) {
+	t.Helper()
+	code, line := httpGet(t, s, path)
+	require.Contains(t, []int{http.StatusOK, http.StatusServiceUnavailable}, code)
+	require.Equal(t, 1, strings.Count(line, "\n"))
+	return code == http.StatusOK, strings.TrimSpace(line)
 }
 
 func (c *cluster) awaitReady(ids ...env.NodeID) {
@@ -68,58 +74,51 @@ func (c *cluster) awaitWhole(groups int) {
 // then is not ready, and says why.
 func TestReadyMeansCaughtUpOnce(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 3} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 4)
-			all := c.members
-			initialMembers := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
-			c.tune = func(cfg *Config) {
-				cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
-				cfg.Members = initialMembers
-				if cfg.Node == 4 {
-					cfg.Members, cfg.Join = all, true
-				}
+	forPartitions(t, []int{0, 3}, func(t *testing.T, partitions int) {
+		c := newCluster(t, 4)
+		all := c.members
+		initialMembers := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
+		c.tune = func(cfg *Config) {
+			cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
+			cfg.Members = initialMembers
+			if cfg.Node == 4 {
+				cfg.Members, cfg.Join = all, true
 			}
-			for id := range initialMembers {
-				c.start(id, true)
-			}
-			c.awaitReady(1, 2, 3)
-			c.start(4, true)
-			c.awaitReady(4)
+		}
+		for id := range initialMembers {
+			c.start(id, true)
+		}
+		c.awaitReady(1, 2, 3)
+		c.start(4, true)
+		c.awaitReady(4)
 
-			c.kill(4)
-			c.stop(3)
-			c.stop(2)
-			ok, body := probe(t, c.servers[1], "/readyz")
-			require.True(t, ok, body)
-			require.Equal(t, "ready", body)
-			c.stop(1)
-			c.start(1, false)
-			eventually(t, func() bool {
-				ok, body = probe(t, c.servers[1], "/readyz")
-				require.False(t, ok)
-				require.Contains(t, body, "not ready: ")
-				return strings.Contains(body, "no leader")
-			})
-			ok, body = probe(t, c.servers[1], "/livez")
-			require.True(t, ok, body)
-			c.start(2, false)
-			c.start(3, false)
-			c.awaitReady(1, 2, 3)
+		c.kill(4)
+		c.stop(3)
+		c.stop(2)
+		ok, body := probe(t, c.servers[1], "/readyz")
+		require.True(t, ok, body)
+		require.Equal(t, "ready", body)
+		c.stop(1)
+		c.start(1, false)
+		eventually(t, func() bool {
+			ok, body = probe(t, c.servers[1], "/readyz")
+			require.False(t, ok)
+			require.Contains(t, body, "not ready: ")
+			return strings.Contains(body, "no leader")
 		})
-	}
+		ok, body = probe(t, c.servers[1], "/livez")
+		require.True(t, ok, body)
+		c.start(2, false)
+		c.start(3, false)
+		c.awaitReady(1, 2, 3)
+	})
 }
 
 // NODE-21: a restarted node is ready only when it has all that was committed before its start, also
 // if its partitions sleep. So a rollout that waits for it never has two nodes behind.
 func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = 4, "127.0.0.1:0" }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = 4, "127.0.0.1:0" })
 	c.awaitReady(1, 2, 3)
 	c.awaitWhole(5)
 	for id := env.NodeID(1); id <= 3; id++ {
@@ -128,17 +127,14 @@ func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
 			c.put(id%3+1, string(rune('a'+i)), strings.Repeat("v", 1000))
 		}
 		committed := map[uint64]uint64{}
-		for _, s := range c.servers {
-			st, err := s.Status(t.Context())
-			require.NoError(t, err)
-			for _, g := range st.Groups {
+		for other := range c.servers {
+			for _, g := range c.status(other).Groups {
 				committed[g.Group] = max(committed[g.Group], g.Commit)
 			}
 		}
 		c.start(id, false)
 		c.awaitReady(id)
-		st, err := c.servers[id].Status(t.Context())
-		require.NoError(t, err)
+		st := c.status(id)
 		require.Len(t, st.Groups, 5)
 		for _, g := range st.Groups {
 			require.GreaterOrEqual(t, g.Applied, committed[g.Group], "group %d", g.Group)
@@ -149,11 +145,7 @@ func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
 // NODE-21: a restarted node becomes ready though its partitions slept, and nobody uses them.
 func TestReadyWithSleepingPartitions(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, withPartitions(4))
 	c.awaitReady(1, 2, 3)
 	c.awaitWhole(5)
 	for id := range c.members {

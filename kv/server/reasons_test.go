@@ -63,8 +63,7 @@ func TestRejectedMethodsHaveAReason(t *testing.T) {
 
 func TestInsecureNodeReportsAnUnsupportedMethod(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	require.Equal(t, kvpb.Reason_UNSUPPORTED_METHOD, dial.RejectionReason(callFutureMethod(t, dialNode(t, c.members[1], nil))))
 }
 

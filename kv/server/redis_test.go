@@ -30,12 +30,7 @@ type redisClient struct {
 
 // forRedis starts nodes that serve Redis clients, in 4 partitions.
 func forRedis(t testing.TB, nodes int, timeout time.Duration) *cluster {
-	c := newCluster(t, nodes)
-	c.tune = func(cfg *Config) { cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, "127.0.0.1:0", timeout }
-	for id := range c.members {
-		c.start(id, true)
-	}
-	return c
+	return startCluster(t, nodes, func(cfg *Config) { cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, "127.0.0.1:0", timeout })
 }
 
 func (c *cluster) redis(id env.NodeID) *redisClient {

@@ -15,13 +15,11 @@ import (
 // rejected, and a rejected transaction has no effect. The test is not parallel: it copies so much
 // memory that the requests of other tests would time out.
 func TestRedisRepliesAreBounded(t *testing.T) {
-	c := newCluster(t, 1)
-	c.tune = func(cfg *Config) {
+	c := startCluster(t, 1, func(cfg *Config) {
 		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, "127.0.0.1:0", hang
 		// On a busy machine, each attempt at a large read would time out before its response arrives.
 		cfg.redisAttemptTimeout = hang / 10
-	}
-	c.start(1, true)
+	})
 	c.awaitReady(1)
 	r := c.redis(1)
 	const mib = 1 << 20

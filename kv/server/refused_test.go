@@ -15,8 +15,7 @@ import (
 // they do not campaign at the same time, and split the votes.
 func TestLeaderThatRefusesConnectionsIsReplacedWithoutATimeout(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) {
+	c := startCluster(t, 3, func(cfg *Config) {
 		cfg.ElectionTimeout = 2 * time.Second
 		if cfg.Node > 1 {
 			cfg.ElectionTimeout = time.Hour
@@ -24,10 +23,7 @@ func TestLeaderThatRefusesConnectionsIsReplacedWithoutATimeout(t *testing.T) {
 		if cfg.Node > 2 {
 			cfg.HeartbeatInterval = time.Second
 		}
-	}
-	for id := range c.members {
-		c.start(id, true)
-	}
+	})
 	follows := func(id env.NodeID) bool {
 		g := c.group(id)
 		return g.LeaderNode == 1 && g.Applied == c.group(1).Applied && c.servers[id].peers.Stats(1, env.ChannelControl).Connected

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,11 +59,7 @@ func (c *cluster) isVoter(via, id env.NodeID) bool {
 // filled is a cluster of three with some data and a compacted log, so that a node without a log
 // needs a snapshot. It also returns a follower that has all the data.
 func filled(t *testing.T) (c *cluster, follower env.NodeID) {
-	c = newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.CompactBytes = 64 << 10 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c = startCluster(t, 3, func(cfg *Config) { cfg.CompactBytes = 64 << 10 })
 	for i := range 40 {
 		c.put(1, fmt.Sprint("key", i), strings.Repeat(fmt.Sprint(i%10), 8<<10))
 	}
@@ -227,18 +222,14 @@ func TestLostDiskComesBackWithRejoin(t *testing.T) {
 	_, err := Start(cfg)
 	require.ErrorIs(t, err, datadir.ErrEmpty)
 	cfg.Rejoin = true
-	s, err := Start(cfg)
-	require.NoError(t, err)
-	c.servers[victim] = s
+	c.startWith(cfg)
 	c.requireRejoined(victim, "the data directory was empty")
 
 	before := c.group(victim).Replica
 	c.stop(victim)
 	cfg = c.config(victim, false)
 	cfg.Rejoin = true
-	s, err = Start(cfg)
-	require.NoError(t, err)
-	c.servers[victim] = s
+	c.startWith(cfg)
 	require.Equal(t, before, c.group(victim).Replica)
 }
 
@@ -246,8 +237,7 @@ func TestLostDiskComesBackWithRejoin(t *testing.T) {
 // also after restarts, and the damaged data is kept.
 func TestDamagedClusterOfOneStaysUnavailable(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	for i := range 20 {
 		c.put(1, fmt.Sprint("key", i), "v")
 	}
@@ -266,7 +256,6 @@ func TestDamagedClusterOfOneStaysUnavailable(t *testing.T) {
 		require.ErrorContains(t, err, "lost its data")
 		require.DirExists(t, filepath.Join(dir, "damaged-1", "wal"))
 		require.NoDirExists(t, filepath.Join(dir, "damaged-2"))
-		require.NoError(t, c.servers[1].Stop(context.Background()))
-		delete(c.servers, 1)
+		c.stop(1)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,25 +15,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
-
-// found starts a new cluster and returns a client of it.
-func found(t *testing.T, nodes, partitions int, cfg client.Config) (*cluster, *client.Client) {
-	c := newCluster(t, nodes)
-	c.tune = func(cfg *Config) { cfg.Partitions = partitions }
-	for id := range c.members {
-		c.start(id, true)
-	}
-	return c, c.client(cfg)
-}
-
-// client returns a client that only knows node 1.
-func (c *cluster) client(cfg client.Config) *client.Client {
-	cfg.Endpoints = []string{c.members[1]}
-	cl, err := client.Dial(c.t.Context(), cfg)
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = cl.Close() })
-	return cl
-}
 
 // fragile breaks all connections after some bytes were written to them, and then calls broke.
 type fragile struct {
@@ -80,14 +62,14 @@ func TestRestoreKeepsVersions(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
-	_, old := found(t, 1, 2, client.Config{})
+	old := startCluster(t, 1, withPartitions(2)).client(client.Config{})
 	const keys = 10_000
 	items := make([]client.Item, keys)
 	for i := range items {
 		items[i] = client.Item{Kind: client.KindPut, Key: fmt.Appendf(nil, "key%d", i), Value: fmt.Appendf(nil, "value%d", i)}
 	}
-	for rest := items; len(rest) > 0; rest = rest[min(1000, len(rest)):] {
-		_, err := old.MultiPut(ctx, rest[:min(1000, len(rest))])
+	for chunk := range slices.Chunk(items, 1000) {
+		_, err := old.MultiPut(ctx, chunk)
 		require.NoError(t, err)
 	}
 	backup, base := backupOf(ctx, t, old)
@@ -101,7 +83,8 @@ func TestRestoreKeepsVersions(t *testing.T) {
 	brief, stop := context.WithCancel(ctx)
 	network := &fragile{broke: stop}
 	network.left.Store(250_000)
-	c, first := found(t, 3, 5, client.Config{Dialer: network.dial})
+	c := startCluster(t, 3, withPartitions(5))
+	first := c.client(client.Config{Dialer: network.dial})
 	r, err := first.Restore(ctx, 7, base)
 	require.NoError(t, err)
 	err = r.Put(brief, backup)

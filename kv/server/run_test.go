@@ -20,10 +20,7 @@ import (
 // its data.
 func TestCopiedClusterStaysApart(t *testing.T) {
 	t.Parallel()
-	original, copied := newCluster(t, 3), newCluster(t, 3)
-	for id := range original.members {
-		original.start(id, true)
-	}
+	original, copied := startCluster(t, 3, nil), newCluster(t, 3)
 	original.put(1, "k", "before")
 	for id := range original.members {
 		original.stop(id)
@@ -47,9 +44,7 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 // version.
 func TestDamagedRunsAreHarmless(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2)
-	c.start(1, true)
-	c.start(2, true)
+	c := startCluster(t, 2, nil)
 	c.put(1, "k", "v")
 	c.stop(1)
 	for _, name := range []string{datadir.RunsFile, datadir.PeerRunsFile} {
@@ -89,9 +84,7 @@ func TestTextsAreUTF8(t *testing.T) {
 // effect.
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.tune = func(cfg *Config) { cfg.Partitions, cfg.Replicas = 2, 1 }
-	c.start(1, true)
+	c := startCluster(t, 1, func(cfg *Config) { cfg.Partitions, cfg.Replicas = 2, 1 })
 	c.await("there is a table", func() bool { return c.status(1).TableVersion > 0 })
 	c.stop(1)
 	log := &output.Buffer{}

@@ -15,6 +15,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/peer"
@@ -58,11 +59,12 @@ func (k *keyring) opener(role secure.Role, name string) dial.Func {
 	return (&dial.Secure{Credentials: credentials}).Open(nil, 0, time.Minute)
 }
 
+// certify gives a node its certificate.
+func (k *keyring) certify(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
+
 func secureNode(t *testing.T) (*cluster, *keyring) {
-	k, c := newKeyring(t), newCluster(t, 1)
-	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
-	c.start(1, true)
-	return c, k
+	k := newKeyring(t)
+	return startCluster(t, 1, k.certify), k
 }
 
 // GRPC-12: a client of a secure node may do what the role in its certificate allows, and is told
@@ -120,8 +122,7 @@ func TestSecureNodeAuthorizesByRole(t *testing.T) {
 			return err
 		})
 	}
-	st, err := c.servers[1].Status(t.Context())
-	require.NoError(t, err)
+	st := c.status(1)
 	require.True(t, st.Security.Tls)
 	require.False(t, st.Security.Exposed)
 	require.Greater(t, st.Security.CertificateExpires, time.Now().Unix())
@@ -164,7 +165,7 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 		stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
 		require.NoError(t, err)
 		require.NoError(t, stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{
-			Protocol: peer.Protocol, Cluster: ClusterID("test"), From: from, To: 1, Address: "127.0.0.1:1",
+			Protocol: peer.Protocol, Cluster: ClusterID("test"), From: from, To: 1, Address: testport.Address(t),
 		}}))
 		frame, err := stream.Recv()
 		require.NoError(t, err)
@@ -180,12 +181,11 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 func TestSecureNodeDoesNotRestartInsecure(t *testing.T) {
 	t.Parallel()
 	c, k := secureNode(t)
-	tls := c.tune
 	c.stop(1)
 	c.tune = nil
 	_, err := Start(c.config(1, false))
 	require.ErrorIs(t, err, ErrWasSecure)
-	c.tune = tls
+	c.tune = k.certify
 	c.start(1, false)
 	c.stop(1)
 	c.tune = func(cfg *Config) { cfg.Insecure = true }
@@ -209,7 +209,7 @@ func TestSecureNodeDoesNotRestartInsecure(t *testing.T) {
 func TestSecureClusterServesOnEachNode(t *testing.T) {
 	t.Parallel()
 	k, c := newKeyring(t), newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
+	c.tune = k.certify
 	for id := range c.members {
 		c.start(id, true)
 		conn := dialNode(t, c.members[id], k.opener(secure.User, "u"))
@@ -224,14 +224,12 @@ func TestSecureClusterServesOnEachNode(t *testing.T) {
 	c.put(other, "after", "kill")
 
 	stranger := newKeyring(t)
-	c.tune = func(cfg *Config) { cfg.TLSDir = stranger.of(secure.Node, fmt.Sprint(cfg.Node)) }
-	s := c.start(leader, false)
+	c.tune = stranger.certify
+	c.start(leader, false)
 	c.put(other, "still", "there")
-	st, err := s.Status(t.Context())
-	require.NoError(t, err)
-	require.NotEqual(t, uint64(other), st.Groups[0].LeaderNode, "it cannot reach the others")
+	require.NotEqual(t, uint64(other), c.status(leader).Groups[0].LeaderNode, "it cannot reach the others")
 	c.stop(leader)
-	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
+	c.tune = k.certify
 	c.start(leader, false)
 	require.Equal(t, "there", string(c.get(leader, "still").Value))
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,6 +15,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -27,10 +26,7 @@ import (
 // have everything after that node and then all nodes restarted.
 func TestClusterSurvivesKillsAndRestarts(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, nil)
 	leader := c.leader()
 	var versions []uint64
 	for i := range 20 {
@@ -143,35 +139,25 @@ func TestStartFailures(t *testing.T) {
 // with more nodes in the list it still leads alone, and without the others it still waits for them.
 func TestInitialMembersDoNotChange(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	c.put(1, "k", "v")
 	c.stop(1)
 	cfg := c.config(1, false)
-	cfg.Members = map[env.NodeID]string{1: c.members[1], 2: "127.0.0.1:1", 3: "127.0.0.1:2"}
-	s, err := Start(cfg)
-	require.NoError(t, err)
-	c.servers[1] = s
+	cfg.Members = map[env.NodeID]string{1: c.members[1], 2: testport.Address(t), 3: testport.Address(t)}
+	c.startWith(cfg)
 	require.Equal(t, "v", string(c.get(1, "k").Value))
 
-	c = newCluster(t, 3)
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c = startCluster(t, 3, nil)
 	c.put(1, "k", "v")
 	for id := range c.members {
 		c.stop(id)
 	}
 	cfg = c.config(1, false)
 	cfg.Members = map[env.NodeID]string{1: c.members[1]}
-	s, err = Start(cfg)
-	require.NoError(t, err)
-	c.servers[1] = s
+	c.startWith(cfg)
 	c.start(2, false)
 	require.Equal(t, "v", string(c.get(2, "k").Value))
-	st, err := s.Status(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, []uint64{1, 2, 3}, st.Groups[0].Voters)
+	require.Equal(t, []uint64{1, 2, 3}, c.group(1).Voters)
 }
 
 // Mistakes in the configuration are reported before anything is opened.
@@ -202,9 +188,7 @@ func TestEphemeralNode(t *testing.T) {
 	for round := range 2 {
 		cfg := c.config(1, round == 0)
 		cfg.FS, cfg.Dir = fs, "/data"
-		s, err := Start(cfg)
-		require.NoError(t, err)
-		c.servers[1] = s
+		c.startWith(cfg)
 		if round == 0 {
 			c.put(1, "k", "v")
 			c.kill(1)
@@ -260,19 +244,9 @@ func TestReflection(t *testing.T) {
 // The HTTP listener serves the node's metrics, the log's commit times among them.
 func TestMetricsAreServed(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	cfg := c.config(1, true)
-	cfg.MetricsAddress = "127.0.0.1:0"
-	s, err := Start(cfg)
-	require.NoError(t, err)
-	c.servers[1] = s
+	c := startCluster(t, 1, func(cfg *Config) { cfg.MetricsAddress = "127.0.0.1:0" })
 	c.put(1, "k", "v")
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get("http://" + s.MetricsAddr() + "/metrics")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.Contains(t, string(body), `holdfast_responses_total{code="OK"} 1`)
-	require.Regexp(t, `holdfast_job_seconds_count\{lane="wal"\} [1-9]`, string(body))
+	_, body := httpGet(t, c.servers[1], "/metrics")
+	require.Contains(t, body, `holdfast_responses_total{code="OK"} 1`)
+	require.Regexp(t, `holdfast_job_seconds_count\{lane="wal"\} [1-9]`, body)
 }

@@ -345,10 +345,7 @@ func TestEverySettingReachesItsComponents(t *testing.T) {
 func (t *settingTest) start() *Server {
 	t.Helper()
 	if t.server == nil {
-		var err error
-		t.server, err = Start(t.Config)
-		require.NoError(t, err)
-		t.cluster.servers[1] = t.server
+		t.server = t.cluster.startWith(t.Config)
 	}
 	return t.server
 }

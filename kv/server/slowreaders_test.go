@@ -15,11 +15,9 @@ import (
 // each attempt. The function itself makes those changes, so no reservation could help it.
 func TestAReaderFinishesWhileItsKeysKeepChanging(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	c.start(1, true)
+	c := startCluster(t, 1, withPartitions(4))
 	c.awaitLevel()
-	cl := c.client(client.Config{RequestTimeout: hang})
+	cl := c.patientClient()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 

@@ -14,104 +14,81 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// connect returns a Go client of the cluster.
-func (c *cluster) connect() *client.Client {
-	var endpoints []string
-	for _, address := range c.members {
-		endpoints = append(endpoints, address)
-	}
-	cl, err := client.Dial(c.t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang})
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = cl.Close() })
-	return cl
-}
-
 // A cluster snapshot is a point-in-time view of all partitions, in both scan directions, while
 // writes continue. Method: each writer writes rounds, key after key. At any instant the rounds of
 // its keys descend, by at most one in total; any other order is a state that never existed.
 func TestSnapshotsAreOneMoment(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 8} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 3)
-			c.tune = func(cfg *Config) { cfg.Partitions = partitions }
-			for id := range c.members {
-				c.start(id, true)
-			}
-			c.awaitLevel()
-			cl := c.connect()
-			const writers, keys = 4, 12
-			ctx, stop := context.WithCancel(t.Context())
-			var writing sync.WaitGroup
-			defer writing.Wait()
-			defer stop()
-			put := func(w, round int) error {
-				for k := range keys {
-					if _, err := cl.Put(t.Context(), fmt.Appendf(nil, "w%d-%02d", w, k), fmt.Append(nil, round+1e6)); err != nil {
-						return err
-					}
+	forPartitions(t, []int{0, 8}, func(t *testing.T, partitions int) {
+		c := startCluster(t, 3, withPartitions(partitions))
+		c.awaitLevel()
+		cl := c.connect()
+		const writers, keys = 4, 12
+		ctx, stop := context.WithCancel(t.Context())
+		var writing sync.WaitGroup
+		defer writing.Wait()
+		defer stop()
+		put := func(w, round int) error {
+			for k := range keys {
+				if _, err := cl.Put(t.Context(), fmt.Appendf(nil, "w%d-%02d", w, k), fmt.Append(nil, round+1e6)); err != nil {
+					return err
 				}
-				return nil
 			}
-			for w := range writers {
-				require.NoError(t, put(w, 0))
-				writing.Go(func() {
-					for round := 1; ctx.Err() == nil && put(w, round) == nil; round++ {
-					}
-				})
-			}
-			snapshots := 20
-			if race.Enabled {
-				snapshots = 6
-			}
-			for i := range snapshots {
-				s, err := cl.Snapshot(t.Context())
+			return nil
+		}
+		for w := range writers {
+			require.NoError(t, put(w, 0))
+			writing.Go(func() {
+				for round := 1; ctx.Err() == nil && put(w, round) == nil; round++ {
+				}
+			})
+		}
+		snapshots := 20
+		if race.Enabled {
+			snapshots = 6
+		}
+		for i := range snapshots {
+			s, err := cl.Snapshot(t.Context())
+			require.NoError(t, err)
+			require.Len(t, s.Parts(), max(1, partitions))
+			var names []string
+			var rounds []int
+			for pair, err := range s.Scan(t.Context(), []byte("w"), i%2 == 1) {
 				require.NoError(t, err)
-				require.Len(t, s.Parts(), max(1, partitions))
-				var names []string
-				var rounds []int
-				for pair, err := range s.Scan(t.Context(), []byte("w"), i%2 == 1) {
-					require.NoError(t, err)
-					var round int
-					_, err = fmt.Sscan(string(pair.Value), &round)
-					require.NoError(t, err)
-					names, rounds = append(names, string(pair.Key)), append(rounds, round)
-				}
-				if i%2 == 1 {
-					slices.Reverse(names)
-					slices.Reverse(rounds)
-				}
-				require.Len(t, names, writers*keys)
-				require.True(t, slices.IsSorted(names))
-				for of := range slices.Chunk(rounds, keys) {
-					require.True(t, slices.IsSortedFunc(of, func(a, b int) int { return b - a }), of)
-					require.LessOrEqual(t, of[0]-of[keys-1], 1, of)
-				}
-				require.NoError(t, s.Close())
+				var round int
+				_, err = fmt.Sscan(string(pair.Value), &round)
+				require.NoError(t, err)
+				names, rounds = append(names, string(pair.Key)), append(rounds, round)
 			}
-		})
-	}
+			if i%2 == 1 {
+				slices.Reverse(names)
+				slices.Reverse(rounds)
+			}
+			require.Len(t, names, writers*keys)
+			require.True(t, slices.IsSorted(names))
+			for of := range slices.Chunk(rounds, keys) {
+				require.True(t, slices.IsSortedFunc(of, func(a, b int) int { return b - a }), of)
+				require.LessOrEqual(t, of[0]-of[keys-1], 1, of)
+			}
+			require.NoError(t, s.Close())
+		}
+	})
 }
 
 // A cluster snapshot does not change, reports what has changed since another snapshot, and reports
 // when it is gone.
 func TestSnapshotsStay(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, withPartitions(4))
 	cl := c.connect()
 	key := func(i int) []byte { return fmt.Appendf(nil, "%05d", i) }
 	put := func(from, to int, value string) {
-		for keys := range slices.Chunk(slices.Collect(numbers(from, to)), 500) {
-			var items []client.Item
-			for _, i := range keys {
-				items = append(items, client.Item{Kind: client.KindPut, Key: key(i), Value: []byte(value)})
-			}
-			_, err := cl.Do(t.Context(), client.Op{Kind: client.KindMultiPut, Items: items})
+		var items []client.Item
+		for i := from; i < to; i++ {
+			items = append(items, client.Item{Kind: client.KindPut, Key: key(i), Value: []byte(value)})
+		}
+		for chunk := range slices.Chunk(items, 500) {
+			_, err := cl.Do(t.Context(), client.Op{Kind: client.KindMultiPut, Items: chunk})
 			require.NoError(t, err)
 		}
 	}
@@ -123,7 +100,7 @@ func TestSnapshotsStay(t *testing.T) {
 		since[p.Partition] = p.Newest
 	}
 	put(0, 100, "new")
-	for i := range numbers(200, 300) {
+	for i := 200; i < 300; i++ {
 		_, err := cl.Erase(t.Context(), key(i))
 		require.NoError(t, err)
 	}
@@ -165,11 +142,4 @@ func TestSnapshotsStay(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrSnapshotGone)
 	require.True(t, strings.Contains(err.Error(), "take another one"), err)
 	require.NoError(t, s.Close())
-}
-
-func numbers(from, to int) func(func(int) bool) {
-	return func(yield func(int) bool) {
-		for i := from; i < to && yield(i); i++ {
-		}
-	}
 }

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
@@ -123,16 +122,13 @@ func versionIs(key string, version uint64) []*storepb.Condition {
 // The calls on keys work through any node, in sharded and unsharded clusters.
 func TestStoreServesKeys(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 4} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			_, via := storeCluster(t, 3, func(cfg *Config) { cfg.Partitions = partitions })
-			checkStoreTTLs(t, via[1])
-			checkStoreTxn(t, via[2])
-			checkStoreRanges(t, via[3])
-			checkStoreLease(t, via[1], via[2])
-		})
-	}
+	forPartitions(t, []int{0, 4}, func(t *testing.T, partitions int) {
+		_, via := storeCluster(t, 3, func(cfg *Config) { cfg.Partitions = partitions })
+		checkStoreTTLs(t, via[1])
+		checkStoreTxn(t, via[2])
+		checkStoreRanges(t, via[3])
+		checkStoreLease(t, via[1], via[2])
+	})
 }
 
 func checkStoreTTLs(t *testing.T, s storeClient) {
@@ -294,7 +290,7 @@ func TestStoreReportsOutcomesWithoutAMajority(t *testing.T) {
 			c.start(id, false)
 		}
 	}
-	require.False(t, must(c.client(client.Config{RequestTimeout: hang}).Get(t.Context(), []byte(failed[0]))).Found)
+	require.False(t, must(c.patientClient().Get(t.Context(), []byte(failed[0]))).Found)
 }
 
 // GRPC-10: the values of a transaction count against the node's memory for clients, which is free

@@ -37,7 +37,7 @@ func (s storeClient) fill(lease, prefix string, n int) error {
 func TestNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	notFound := func(err error) { requireRejected(t, err, codes.NotFound, "expired or was revoked") }
 	for name, report := range map[string]func(lease string){
 		"GetLease":    func(lease string) { eventually(t, func() bool { return !s.leaseExists(lease) }) },
@@ -60,7 +60,7 @@ func TestNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 func TestLateKeysOfAStoreLeaseEndWithIt(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	eventually(t, func() bool { // on a busy machine the lease may expire too soon
 		// The record says that the lease is granted for an hour, and has a second left.
 		lease := s.grant(hourMs)
@@ -76,7 +76,7 @@ func TestLateKeysOfAStoreLeaseEndWithIt(t *testing.T) {
 func TestClosingALeaseDeletesItsKeys(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	lease := must(cl.Lease(time.Hour))
 	for i := range 40 {
 		must(lease.Put(ctx, fmt.Append(nil, "l/", i), nil))
@@ -91,7 +91,7 @@ func TestClosingALeaseDeletesItsKeys(t *testing.T) {
 func TestOrdinaryWritesSpareLeasesAndLocks(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	lease := s.grant(hourMs)
 	guard := must(s.lock(ctx, "job", lease, 0)).Guard
 	records := must(cl.List(ctx, client.ListSpec{})).Pairs
@@ -124,7 +124,7 @@ func TestOrdinaryWritesSpareLeasesAndLocks(t *testing.T) {
 func TestRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	old, ctx, oldClient := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	old, ctx, oldClient := via[1], t.Context(), c.patientClient()
 	revoked, renewed := old.grant(hourMs), old.grant(hourMs)
 	require.NoError(t, old.fill(revoked, "revoked/", 20))
 	require.NoError(t, old.fill(renewed, "renewed/", 20))
@@ -138,7 +138,7 @@ func TestRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
 
 	c, via = storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 3 })
 	s := via[1]
-	restoreInto(ctx, t, c.client(client.Config{RequestTimeout: hang}), backup, base)
+	restoreInto(ctx, t, c.patientClient(), backup, base)
 	require.Equal(t, 40, s.count(""))
 	next := s.grant(hourMs)
 	for i, guard := range guards {

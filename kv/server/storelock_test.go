@@ -97,7 +97,7 @@ func TestStoreLeasesEnd(t *testing.T) {
 	require.True(t, must(s.lock(ctx, "job", lease, hourMs)).Acquired)
 	eventually(t, func() bool { return !s.get("short").Found })
 
-	cl, key := c.client(client.Config{RequestTimeout: hang}), []byte("k")
+	cl, key := c.patientClient(), []byte("k")
 	for must(cl.Layout(ctx)).SamePartition(key, []byte("_holdfast/lease/"+lease)) {
 		key = append(key, 'k')
 	}
@@ -112,7 +112,7 @@ func TestStoreLeasesEnd(t *testing.T) {
 func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	first := must(cl.Lock(ctx, "job", client.LockOptions{TTL: time.Hour, Value: []byte("go")}))
 	holder := must(s.GetLock(ctx, &storepb.GetLockRequest{Name: "job"}))
 	require.Equal(t, []any{true, first.Token(), "go"}, []any{holder.Held, holder.FencingToken, string(holder.Value)})
@@ -146,7 +146,7 @@ func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
 func TestStoreWaitersLeaveTheQueue(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	held, lease := must(s.lock(ctx, "job", s.grant(hourMs), 1)), s.grant(hourMs)
 	require.True(t, held.Acquired)
 
@@ -185,7 +185,7 @@ func TestStoreWaitersLeaveTheQueue(t *testing.T) {
 func TestADisconnectedWaiterKeepsItsPlaceForAWhile(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	must(s.lock(ctx, "job", s.grant(hourMs), 0))
 	var socket atomic.Pointer[net.Conn]
 	conn := dialNode(t, c.members[1], func(ctx context.Context, address string) (net.Conn, error) {
@@ -209,7 +209,7 @@ func TestStoreLocksSurviveTheirNode(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 3, nil)
 	c.awaitWhole(5)
-	ctx, cl := t.Context(), c.client(client.Config{RequestTimeout: hang})
+	ctx, cl := t.Context(), c.patientClient()
 	lease, other := via[2].grant(hourMs), via[2].grant(hourMs)
 	held := must(via[2].lock(ctx, "job", lease, 0))
 	ghost := via[2].lockLater(ctx, "job", other)
@@ -240,7 +240,7 @@ func TestStoreLocksSurviveTheirNode(t *testing.T) {
 func TestRepeatedLockCallsKeepTheirPlace(t *testing.T) {
 	t.Parallel()
 	c, via := storeCluster(t, 1, nil)
-	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	holder, lease := s.grant(hourMs), s.grant(hourMs)
 	must(s.lock(ctx, "job", holder, 0))
 	claimed := func() uint64 {

@@ -28,7 +28,7 @@ func book(t *testing.T, c *client.Client, prefix, name string, seats int) error 
 func TestRangeTransactionsHaveNoPhantoms(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{0, 8} {
-		_, c := found(t, 1, partitions, client.Config{RequestTimeout: hang})
+		c := startCluster(t, 1, withPartitions(partitions)).patientClient()
 		var wg sync.WaitGroup
 		for i := range 12 {
 			wg.Go(func() {
@@ -48,8 +48,9 @@ func TestRangeTransactionsHaveNoPhantoms(t *testing.T) {
 // without a write to any log.
 func TestReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
 	t.Parallel()
-	nodes, writer := found(t, 1, 8, client.Config{RequestTimeout: hang})
-	reader := nodes.client(client.Config{RequestTimeout: hang})
+	nodes := startCluster(t, 1, withPartitions(8))
+	writer := nodes.patientClient()
+	reader := nodes.patientClient()
 	var counts [][2]int
 	require.NoError(t, reader.Txn(t.Context(), func(tx *client.Tx) error {
 		a, err := tx.List(client.ListSpec{Prefix: []byte("a")})
@@ -78,7 +79,7 @@ func TestReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
 func TestRangeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{0, 4} {
-		_, c := foundWith(t, func(cfg *Config) { cfg.Partitions, cfg.Tuning.MaxLevel = partitions, feature.LevelExpiry })
+		c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.Tuning.MaxLevel = partitions, feature.LevelExpiry }).patientClient()
 		err := book(t, c, "seat/", "1", 5)
 		require.ErrorIs(t, err, client.ErrInvalid)
 		require.ErrorContains(t, err, "a transaction that lists a range needs feature level 7")

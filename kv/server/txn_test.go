@@ -16,7 +16,8 @@ import (
 // accounts has the same sum, while a node is killed and comes back.
 func TestTransfersKeepTheSum(t *testing.T) {
 	t.Parallel()
-	c, reader := found(t, 3, 8, client.Config{RequestTimeout: hang})
+	c := startCluster(t, 3, withPartitions(8))
+	reader := c.patientClient()
 	const accounts, clients, times, each = 6, 3, 12, 100
 	account := func(i int) []byte { return fmt.Appendf(nil, "account%d", i%accounts) }
 	var puts, gets []client.Item
@@ -84,7 +85,7 @@ func TestTransfersKeepTheSum(t *testing.T) {
 // The guard of a lock works in a transaction with keys of other partitions.
 func TestGuardedTransaction(t *testing.T) {
 	t.Parallel()
-	_, cl := found(t, 1, 8, client.Config{RequestTimeout: hang})
+	cl := startCluster(t, 1, withPartitions(8)).patientClient()
 	l, err := cl.Lock(t.Context(), "job", client.LockOptions{TTL: hang})
 	require.NoError(t, err)
 	work := func(value string) error {

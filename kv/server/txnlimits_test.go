@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,62 +24,56 @@ func numberedKeys(prefix string, n int) (keys [][]byte) {
 // The keys that a transaction reads, and its conditions, do not count against its 1,024 writes.
 func TestTransactionsReadMoreKeysThanTheyMayWrite(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 1, 4} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 1)
-			c.tune = func(cfg *Config) { cfg.Partitions = partitions }
-			c.start(1, true)
-			c.awaitLevel()
-			cl := c.client(client.Config{RequestTimeout: hang})
-			ctx, cancel := context.WithTimeout(t.Context(), hang)
-			defer cancel()
+	forPartitions(t, []int{0, 1, 4}, func(t *testing.T, partitions int) {
+		c := startCluster(t, 1, withPartitions(partitions))
+		c.awaitLevel()
+		cl := c.patientClient()
+		ctx, cancel := context.WithTimeout(t.Context(), hang)
+		defer cancel()
 
-			read, attempts := numberedKeys("read", 1024), 0
-			// transact changes the last key that it has read during the first attempt.
-			transact := func(writes int) error {
-				attempts = 0
-				return cl.Txn(ctx, func(tx *client.Tx) error {
-					require.NoError(t, tx.PrefetchWithTTL(read))
-					attempts++
-					if attempts == 1 {
-						_, err := cl.Put(ctx, read[len(read)-1], []byte("changed"))
-						require.NoError(t, err)
-					}
-					for _, key := range numberedKeys("required", 1024) {
-						require.NoError(t, tx.Require(client.Item{Kind: client.KindRequireAbsent, Key: key}))
-					}
-					for _, key := range numberedKeys("read", writes) {
-						tx.Delete(key)
-					}
-					return nil
-				})
-			}
-			for _, writes := range []int{0, 1024} {
-				require.NoError(t, transact(writes))
-				require.Greater(t, attempts, 1)
-			}
-			err := transact(1025)
-			require.ErrorIs(t, err, client.ErrInvalid)
-			require.ErrorContains(t, err, "1024 writes")
+		read, attempts := numberedKeys("read", 1024), 0
+		// transact changes the last key that it has read during the first attempt.
+		transact := func(writes int) error {
+			attempts = 0
+			return cl.Txn(ctx, func(tx *client.Tx) error {
+				require.NoError(t, tx.PrefetchWithTTL(read))
+				attempts++
+				if attempts == 1 {
+					_, err := cl.Put(ctx, read[len(read)-1], []byte("changed"))
+					require.NoError(t, err)
+				}
+				for _, key := range numberedKeys("required", 1024) {
+					require.NoError(t, tx.Require(client.Item{Kind: client.KindRequireAbsent, Key: key}))
+				}
+				for _, key := range numberedKeys("read", writes) {
+					tx.Delete(key)
+				}
+				return nil
+			})
+		}
+		for _, writes := range []int{0, 1024} {
+			require.NoError(t, transact(writes))
+			require.Greater(t, attempts, 1)
+		}
+		err := transact(1025)
+		require.ErrorIs(t, err, client.ErrInvalid)
+		require.ErrorContains(t, err, "1024 writes")
 
-			get := []client.Item{{Kind: client.KindGet, Key: read[len(read)-1]}}
-			res, err := cl.Batch(ctx, slices.Repeat(get, 4096))
-			require.NoError(t, err)
-			require.Equal(t, "changed", string(res.Items[4095].Value))
-			_, err = cl.Batch(ctx, slices.Repeat(get, 4097))
-			require.ErrorIs(t, err, client.ErrInvalid)
-		})
-	}
+		get := []client.Item{{Kind: client.KindGet, Key: read[len(read)-1]}}
+		res, err := cl.Batch(ctx, slices.Repeat(get, 4096))
+		require.NoError(t, err)
+		require.Equal(t, "changed", string(res.Items[4095].Value))
+		_, err = cl.Batch(ctx, slices.Repeat(get, 4097))
+		require.ErrorIs(t, err, client.ErrInvalid)
+	})
 }
 
 // A large batch of gets falls back to key locks if its keys keep changing, even within one group.
 func TestLargeReadsOfOneGroupAreAtomic(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	c.start(1, true)
+	c := startCluster(t, 1, nil)
 	c.awaitLevel()
-	cl := c.client(client.Config{RequestTimeout: hang})
+	cl := c.patientClient()
 	key := []byte("counter")
 	ctx, stop := context.WithCancel(t.Context())
 	stopped := make(chan struct{})
@@ -103,12 +96,10 @@ func TestLargeReadsOfOneGroupAreAtomic(t *testing.T) {
 func TestLargeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	t.Parallel()
 	for _, level := range []uint64{feature.LevelBounds, feature.LevelDeletion} {
-		c := newCluster(t, 1)
-		c.tune = func(cfg *Config) {
+		c := startCluster(t, 1, func(cfg *Config) {
 			cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout, cfg.Tuning.MaxLevel = 4, "127.0.0.1:0", hang, hang, level
-		}
-		c.start(1, true)
-		cl, r := c.client(client.Config{RequestTimeout: hang}), c.redis(1)
+		})
+		cl, r := c.patientClient(), c.redis(1)
 		var items []client.Item
 		txn, multi := &storepb.TxnRequest{}, []string{"MULTI"}
 		for _, key := range numberedKeys("k", 1024) {

@@ -97,55 +97,44 @@ func (w *watched) follow(cl *client.Client, keys, last int, began chan struct{})
 // resumes from a token (CORE-22, REP-19). Method: ascending numbers under some keys.
 func TestWatchesMissNothing(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int{0, 4} {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 3)
-			c.tune = func(cfg *Config) { cfg.Partitions = partitions }
-			for id := range c.members {
-				c.start(id, true)
+	forPartitions(t, []int{0, 4}, func(t *testing.T, partitions int) {
+		c := startCluster(t, 3, withPartitions(partitions))
+		c.awaitLevel()
+		cl := c.connect()
+		const keys = 6
+		rounds := 300
+		if race.Enabled {
+			rounds = 90
+		}
+		write := func(n int) {
+			for k := range keys {
+				_, err := cl.Put(t.Context(), fmt.Appendf(nil, "key%d", k), fmt.Append(nil, n))
+				require.NoError(t, err)
 			}
-			c.awaitLevel()
-			cl := c.connect()
-			const keys = 6
-			rounds := 300
-			if race.Enabled {
-				rounds = 90
+		}
+		write(1)
+		w, began, wrong := watched{last: map[string]int{}, reset: map[string]bool{}}, make(chan struct{}), ""
+		var watching sync.WaitGroup
+		watching.Go(func() { wrong = w.follow(cl, keys, rounds, began) })
+		<-began
+		for n := 2; n <= rounds; n++ {
+			if third := rounds / 3; n%third == 0 {
+				id := env.NodeID(n / third)
+				c.stop(id)
+				c.start(id, false)
 			}
-			write := func(n int) {
-				for k := range keys {
-					_, err := cl.Put(t.Context(), fmt.Appendf(nil, "key%d", k), fmt.Append(nil, n))
-					require.NoError(t, err)
-				}
-			}
-			write(1)
-			w, began, wrong := watched{last: map[string]int{}, reset: map[string]bool{}}, make(chan struct{}), ""
-			var watching sync.WaitGroup
-			watching.Go(func() { wrong = w.follow(cl, keys, rounds, began) })
-			<-began
-			for n := 2; n <= rounds; n++ {
-				if third := rounds / 3; n%third == 0 {
-					id := env.NodeID(n / third)
-					c.stop(id)
-					c.start(id, false)
-				}
-				write(n)
-			}
-			watching.Wait()
-			require.Empty(t, wrong)
-			require.Greater(t, w.exact, keys*rounds/2)
-		})
-	}
+			write(n)
+		}
+		watching.Wait()
+		require.Empty(t, wrong)
+		require.Greater(t, w.exact, keys*rounds/2)
+	})
 }
 
 // Clients in other languages watch through any node, and learn that it stops.
 func TestWatchesThroughAnyNode(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
-	for id := range c.members {
-		c.start(id, true)
-	}
+	c := startCluster(t, 3, withPartitions(4))
 	c.awaitLevel()
 	cl := c.connect()
 	put := func(key, value string) {

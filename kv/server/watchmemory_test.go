@@ -38,7 +38,7 @@ func TestWatchesStayWithinTheirBudget(t *testing.T) {
 	const keys, valueBytes = 40, 32 << 10
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
-	_, c := found(t, 1, 20, client.Config{RequestTimeout: time.Hour})
+	c := startCluster(t, 1, withPartitions(20)).client(client.Config{RequestTimeout: time.Hour})
 	put := func(i int) {
 		_, err := c.Put(ctx, fmt.Appendf(nil, "k%d", i), make([]byte, valueBytes))
 		require.NoError(t, err)
