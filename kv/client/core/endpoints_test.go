@@ -10,13 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// learner has one configured endpoint, a, and knows tableOf(1, n, n). It records dialled and closed
-// endpoints.
+// learner has one configured endpoint, a, and knows tableOf(1, n, n).
 type learner struct {
 	*script
-	n       int
-	dials   []Dial
-	hangups []int
+	n int
 }
 
 func newLearner(t *testing.T, n int, change func(*Config)) *learner {
@@ -26,23 +23,13 @@ func newLearner(t *testing.T, n int, change func(*Config)) *learner {
 	return l
 }
 
-func (l *learner) take() {
-	require.NoError(l.t, l.c.CheckInvariants())
-	out := l.c.Output()
-	l.sent = append(l.sent, out.Sends...)
-	l.done = append(l.done, out.Done...)
-	l.dials = append(l.dials, out.Dials...)
-	l.hangups = append(l.hangups, out.Hangups...)
-}
-
 func (l *learner) answerTable(to Send, table *kvpb.RoutingTable) {
 	l.c.Response(l.now, to.Endpoint, &kvpb.Response{Id: to.Request.Id, Code: kvpb.Code_OK, Node: 1, Table: table})
 	l.take()
 }
 
 func (l *learner) get(partition int) {
-	l.c.Submit(l.now, Op{Kind: Get, Key: keyIn(l.n, partition, 0)})
-	l.take()
+	l.submit(Op{Kind: Get, Key: keyIn(l.n, partition, 0)})
 }
 
 func (l *learner) connect(ep int) {
@@ -65,9 +52,7 @@ func (l *learner) serve() {
 		if leader := 'a' + rune(sent.Request.Partition-1)%rune(l.n); l.c.endpoints.all[sent.Endpoint].address != string(leader) {
 			resp = &kvpb.Response{Code: kvpb.Code_NOT_LEADER}
 		}
-		resp.Id = sent.Request.Id
-		l.c.Response(l.now, sent.Endpoint, resp)
-		l.take()
+		l.answer(sent, resp)
 	}
 }
 
@@ -78,20 +63,9 @@ func (l *learner) settle() {
 		if l.c.Pending() == 0 {
 			return
 		}
-		l.pass(time.Second / 10)
+		l.wait(time.Second / 10)
 	}
 	require.Fail(l.t, "operations are left")
-}
-
-// pass advances the time.
-func (l *learner) pass(d time.Duration) {
-	end := l.now.Add(d)
-	for l.c.Deadline() <= end {
-		l.now = max(l.now, l.c.Deadline())
-		l.c.Tick(l.now)
-		l.take()
-	}
-	l.now = end
 }
 
 // CORE-16: a node of the table is dialled when one of its partitions is used, and not before. The
@@ -106,12 +80,11 @@ func TestNodesAreDialledWhenTheyAreNeeded(t *testing.T) {
 	require.Zero(t, asked.Endpoint, "better than nothing")
 	l.answer(asked, &kvpb.Response{Code: kvpb.Code_OVERLOADED})
 	l.connect(1)
-	l.pass(time.Second)
+	l.wait(time.Second)
 	require.Equal(t, 1, l.next().Endpoint)
 	require.Empty(t, l.dialled())
 	require.Empty(t, l.hangups)
-	l.c.Submit(l.now, Op{Kind: Get, Key: keyIn(5, 1, 0), Follower: true})
-	l.take()
+	l.submit(Op{Kind: Get, Key: keyIn(5, 1, 0), Follower: true})
 	require.Equal(t, []Dial{{Endpoint: 3, Address: "b"}}, l.dialled(), "it could answer as well")
 }
 
@@ -125,7 +98,7 @@ func TestIdleEndpointsAreHungUp(t *testing.T) {
 	l.connect(1)
 	for range 6 {
 		l.settle()
-		l.pass(time.Minute)
+		l.wait(time.Minute)
 		l.get(1)
 		l.get(2)
 	}
@@ -141,7 +114,7 @@ func TestIdleEndpointsAreHungUp(t *testing.T) {
 	l.c.Closed(l.now, 2)
 	l.connect(3)
 	l.settle()
-	l.pass(time.Hour)
+	l.wait(time.Hour)
 	require.Equal(t, []int{2, 1, 3}, l.hangups)
 	require.True(t, l.c.endpoints.all[0].connected)
 	require.Equal(t, env.Never, l.c.Deadline())
@@ -156,12 +129,11 @@ func TestBusyEndpointIsNotHungUp(t *testing.T) {
 	l.get(2)
 	l.connect(1)
 	l.settle()
-	l.c.Submit(l.now, Op{Kind: Put, Key: keyIn(2, 2, 0), NoSession: true, Deadline: l.now.Add(time.Minute)})
-	l.take()
+	l.submit(Op{Kind: Put, Key: keyIn(2, 2, 0), NoSession: true, Deadline: l.now.Add(time.Minute)})
 	require.Equal(t, 1, l.next().Endpoint)
-	l.pass(30 * time.Second)
+	l.wait(30 * time.Second)
 	require.Empty(t, l.hangups)
-	l.pass(31 * time.Second)
+	l.wait(31 * time.Second)
 	require.Equal(t, []int{1}, l.hangups)
 }
 
@@ -179,10 +151,10 @@ func TestUnusedEndpointMakesRoom(t *testing.T) {
 	require.Len(t, l.dialled(), 2)
 	l.get(4) // on d and a
 	require.Empty(t, l.hangups, "b and c were used just now")
-	l.pass(time.Second)
+	l.wait(time.Second)
 	l.get(3)
 	l.serve()
-	l.pass(time.Second)
+	l.wait(time.Second)
 	require.Equal(t, []int{1}, l.hangups, "it was not used for longest")
 	require.Empty(t, l.dialled(), "not before it is closed")
 	l.c.Disconnected(l.now, 0, nil)
@@ -248,7 +220,7 @@ func TestLateResponseFromAHungUpEndpoint(t *testing.T) {
 	l.get(2)
 	late := l.next()
 	require.Equal(t, 1, late.Endpoint)
-	l.pass(time.Second)
+	l.wait(time.Second)
 	require.Equal(t, []int{1}, l.hangups)
 	resp := found()
 	resp.Id, resp.Node = late.Request.Id, 2

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -21,16 +20,11 @@ type fakeValue struct {
 	version uint64
 }
 
-// fakeCluster is a model of the servers: one log applied at once, links that carry a request at
-// most once, and all the ways to lose a response.
+// fakeCluster is a model of the servers: one log applied at once, and all the ways to lose a
+// response.
 type fakeCluster struct {
-	t        *rapid.T
+	*links
 	leader   int // -1 while there is none
-	up       []bool
-	requests []flight
-	answers  []flight
-	// proposed are requests that the log may still accept.
-	proposed []flight
 	index    uint64
 	window   uint64
 	sessions map[uint64]*fakeSession
@@ -43,15 +37,9 @@ type fakeCluster struct {
 	at         func(key []byte) *fakeCluster
 }
 
-type flight struct {
-	ep   int
-	req  *kvpb.Request
-	resp *kvpb.Response
-}
-
-func newFakeCluster(t *rapid.T, n int, window uint64) *fakeCluster {
+func newFakeCluster(l *links, window uint64) *fakeCluster {
 	return &fakeCluster{
-		t: t, leader: -1, up: make([]bool, n), window: window,
+		links: l, leader: -1, window: window,
 		sessions: map[uint64]*fakeSession{}, data: map[string]fakeValue{}, applied: map[string]int{}, items: map[string]int{},
 	}
 }
@@ -206,91 +194,6 @@ func itemTag(op *kvpb.Op) string {
 	return string(op.Value)
 }
 
-// takeAt removes and returns a random element.
-func takeAt(t *rapid.T, s *[]flight) (flight, bool) {
-	if len(*s) == 0 {
-		return flight{}, false
-	}
-	i := rapid.IntRange(0, len(*s)-1).Draw(t, "which")
-	fl := (*s)[i]
-	*s = append((*s)[:i], (*s)[i+1:]...)
-	return fl, true
-}
+func (*fakeCluster) logs(req *kvpb.Request) bool { return req.Kind != kvpb.RequestKind_READ }
 
-// disconnect breaks a link. Requests on their way are executed without a response, are lost, or
-// were not sent and are returned.
-func (f *fakeCluster) disconnect(ep int) (notSent []uint64) {
-	f.up[ep] = false
-	rest := f.requests[:0]
-	for _, fl := range f.requests {
-		if fl.ep != ep {
-			rest = append(rest, fl)
-			continue
-		}
-		switch rapid.IntRange(0, 2).Draw(f.t, "brokenLink") {
-		case 0:
-			notSent = append(notSent, fl.req.Id)
-		case 1:
-			if fl.req.Kind != kvpb.RequestKind_READ {
-				f.proposed = append(f.proposed, fl)
-			}
-		}
-	}
-	f.requests = rest
-	return notSent
-}
-
-// world is a core, its cluster, and what the test knows about each operation.
-type world struct {
-	*fakeCluster
-	c      *Core
-	now    int64
-	open   map[OpID]string
-	done   map[string]Completion
-	serial int
-	// sent records (session, number) → tag, and the highest acked sent per session.
-	sent  map[[2]uint64]string
-	acked map[uint64]uint64
-	ids   map[uint64]bool
-}
-
-// pump executes the output and checks what can be checked immediately.
-func (w *world) pump() {
-	require.NoError(w.t, w.c.CheckInvariants())
-	out := w.c.Output()
-	for _, d := range out.Done {
-		tag := d.Tag.(string)
-		_, twice := w.done[tag]
-		require.False(w.t, twice, "CORE-1: %s completed twice", tag)
-		w.done[tag] = d
-		delete(w.open, d.Op)
-	}
-	for _, s := range out.Sends {
-		require.True(w.t, w.up[s.Endpoint], "sent to an endpoint that is not connected")
-		w.checkSend(s.Request)
-		w.requests = append(w.requests, flight{ep: s.Endpoint, req: s.Request})
-	}
-}
-
-func (w *world) checkSend(req *kvpb.Request) {
-	require.False(w.t, w.ids[req.Id], "CORE-2: id %d used twice", req.Id)
-	w.ids[req.Id] = true
-	if req.Session == 0 {
-		return
-	}
-	w.acked[req.Session] = max(w.acked[req.Session], req.Acked)
-	for seq := uint64(1); seq <= req.Acked; seq++ {
-		if tag, ok := w.sent[[2]uint64{req.Session, seq}]; ok {
-			require.Contains(w.t, w.done, tag, "CORE-4: acknowledged %d before it completed", seq)
-		}
-	}
-	if req.Seq == 0 {
-		return
-	}
-	require.Greater(w.t, req.Seq, w.acked[req.Session], "CORE-4: number sent after it was acknowledged")
-	key := [2]uint64{req.Session, req.Seq}
-	if tag, ok := w.sent[key]; ok {
-		require.Equal(w.t, tag, tagOf(req), "CORE-3: one number for two writes")
-	}
-	w.sent[key] = tagOf(req)
-}
+func (*fakeCluster) completedWhenAcked(number, string) bool { return true }

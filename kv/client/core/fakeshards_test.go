@@ -17,7 +17,7 @@ import (
 // fakeShards is a model of a sharded cluster. Each partition has its own log on some of the nodes,
 // and moves between them. Each node has a routing table, perhaps an old one.
 type fakeShards struct {
-	t    *rapid.T
+	*links
 	seed uint64
 	// cluster is the id of the cluster. tags is set if key tags are enabled.
 	cluster uint64
@@ -33,23 +33,20 @@ type fakeShards struct {
 	holds  []int
 	// moved counts the epochs.
 	moved uint64
-	// nodeAt is the node at each endpoint. up says whether the link works.
-	nodeAt            []int
-	up                []bool
-	requests, answers []flight
-	proposed          []flight
-	// aborted are the numbers of aborted transactions, by partition and session.
-	aborted map[[3]uint64]bool
+	// nodeAt is the node at each endpoint.
+	nodeAt []int
+	// aborted are the numbers of aborted transactions.
+	aborted map[number]bool
 }
 
 func newFakeShards(t *rapid.T, nodes, partitions int, window uint64) *fakeShards {
 	f := &fakeShards{
-		t: t, seed: rapid.Uint64Range(0, 3).Draw(t, "hashSeed"), holds: make([]int, nodes), replicas: make([][]int, partitions),
+		links: &links{t: t}, seed: rapid.Uint64Range(0, 3).Draw(t, "hashSeed"), holds: make([]int, nodes), replicas: make([][]int, partitions),
 		cluster: 9, tags: rapid.Bool().Draw(t, "tags"), strays: make([]bool, nodes),
-		aborted: map[[3]uint64]bool{},
+		aborted: map[number]bool{},
 	}
 	for range partitions {
-		part := newFakeCluster(t, nodes, window)
+		part := newFakeCluster(f.links, window)
 		part.at = func(key []byte) *fakeCluster { return f.parts[f.partition(key)-1] }
 		f.parts = append(f.parts, part)
 	}
@@ -188,7 +185,7 @@ func (f *fakeShards) receiveElsewhere(fl flight) {
 func (f *fakeShards) abort(req *kvpb.Request) {
 	if s := f.parts[req.Partition-1].sessions[req.Session]; s != nil && req.Seq > s.floor && s.saved[req.Seq] == nil {
 		s.saved[req.Seq] = &kvpb.Response{Code: kvpb.Code_ABORTED}
-		f.aborted[[3]uint64{req.Partition, req.Session, req.Seq}] = true
+		f.aborted[number{sessionID{req.Partition, req.Session}, req.Seq}] = true
 	}
 }
 
@@ -236,25 +233,11 @@ func (f *fakeShards) partition(key []byte) int {
 	return hashing.Partition(f.seed, len(f.parts), key)
 }
 
-// disconnect breaks a link. Requests on their way are executed without a response, are lost, or
-// were not sent and are returned.
-func (f *fakeShards) disconnect(ep int) (notSent []uint64) {
-	f.up[ep] = false
-	rest := f.requests[:0]
-	for _, fl := range f.requests {
-		if fl.ep != ep {
-			rest = append(rest, fl)
-			continue
-		}
-		switch rapid.IntRange(0, 2).Draw(f.t, "brokenLink") {
-		case 0:
-			notSent = append(notSent, fl.req.Id)
-		case 1:
-			if fl.req.Session != 0 || fl.req.Kind == kvpb.RequestKind_WRITE {
-				f.proposed = append(f.proposed, fl)
-			}
-		}
-	}
-	f.requests = rest
-	return notSent
+func (*fakeShards) logs(req *kvpb.Request) bool {
+	return req.Session != 0 || req.Kind == kvpb.RequestKind_WRITE
+}
+
+// Parts of a MultiPut end before the whole does, and aborted transactions are retried.
+func (f *fakeShards) completedWhenAcked(n number, tag string) bool {
+	return !strings.Contains(tag, ".") && tag != "" && !f.aborted[n]
 }

@@ -14,11 +14,13 @@ const second = env.Instant(time.Second)
 
 // script drives a core manually, one response at a time.
 type script struct {
-	t    *testing.T
-	c    *Core
-	now  env.Instant
-	sent []Send
-	done []Completion
+	t       *testing.T
+	c       *Core
+	now     env.Instant
+	sent    []Send
+	done    []Completion
+	dials   []Dial
+	hangups []int
 }
 
 // newScript has n connected endpoints.
@@ -57,6 +59,8 @@ func (s *script) take() {
 	out := s.c.Output()
 	s.sent = append(s.sent, out.Sends...)
 	s.done = append(s.done, out.Done...)
+	s.dials = append(s.dials, out.Dials...)
+	s.hangups = append(s.hangups, out.Hangups...)
 }
 
 func (s *script) submit(op Op) OpID {

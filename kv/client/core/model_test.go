@@ -11,6 +11,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
+// world is a core and its unsharded cluster. All three parts share the links.
+type world struct {
+	*links
+	*fakeCluster
+	*schedule
+}
+
 func newWorld(t *rapid.T) *world {
 	n := rapid.IntRange(1, 4).Draw(t, "endpoints")
 	cfg := Config{
@@ -23,15 +30,22 @@ func newWorld(t *rapid.T) *world {
 	for i := range n {
 		cfg.Addresses = append(cfg.Addresses, fmt.Sprintf("addr%d", i))
 	}
-	serverWindow := rapid.Uint64Range(1, 8).Draw(t, "serverWindow")
-	return &world{
-		fakeCluster: newFakeCluster(t, n, serverWindow), c: New(cfg, 0),
-		open: map[OpID]string{}, done: map[string]Completion{}, sent: map[[2]uint64]string{},
-		acked: map[uint64]uint64{}, ids: map[uint64]bool{},
-	}
+	l := &links{t: t, up: make([]bool, n)}
+	cluster := newFakeCluster(l, rapid.Uint64Range(1, 8).Draw(t, "serverWindow"))
+	return &world{l, cluster, newSchedule(cfg, cluster, l)}
 }
 
-func (w *world) instant() env.Instant { return env.Instant(w.now) }
+// pump executes the output and checks what can be checked immediately.
+func (w *world) pump() {
+	require.NoError(w.t, w.c.CheckInvariants())
+	out := w.c.Output()
+	for _, d := range out.Done {
+		w.complete(d)
+	}
+	for _, s := range out.Sends {
+		w.send(s)
+	}
+}
 
 // submit starts a random operation with a unique value or key.
 func (w *world) submit() {
@@ -64,15 +78,6 @@ func (w *world) submit() {
 	w.open[id] = tag
 }
 
-func (w *world) cancel() {
-	target := fmt.Sprintf("op%d", rapid.IntRange(1, w.serial+1).Draw(w.t, "target"))
-	for id, tag := range w.open {
-		if tag == target {
-			w.c.Cancel(w.instant(), id)
-		}
-	}
-}
-
 // step does one random thing.
 func (w *world) step() {
 	ep := rapid.IntRange(0, len(w.up)-1).Draw(w.t, "ep")
@@ -82,29 +87,20 @@ func (w *world) step() {
 	case 4:
 		w.cancel()
 	case 5, 6, 7, 8:
-		if fl, ok := takeAt(w.t, &w.requests); ok {
-			w.receive(fl, true)
-		}
+		w.deliverRequest()
 	case 9, 10, 11:
-		if fl, ok := takeAt(w.t, &w.answers); ok {
-			w.c.Response(w.instant(), fl.ep, fl.resp)
-			if rapid.IntRange(0, 4).Draw(w.t, "again") == 0 {
-				w.answers = append(w.answers, fl)
-			}
-		}
+		w.deliverAnswer()
 	case 12:
 		takeAt(w.t, &w.answers)
 	case 13:
-		if fl, ok := takeAt(w.t, &w.proposed); ok && rapid.Bool().Draw(w.t, "commits") {
-			w.execute(fl.req)
-		}
+		w.decideProposal()
 	case 14:
 		w.leader = rapid.IntRange(-1, len(w.up)-1).Draw(w.t, "leader")
 	case 15, 16:
 		w.up[ep] = true
 		w.c.Connected(w.instant(), ep)
 	case 17:
-		w.c.Disconnected(w.instant(), ep, w.disconnect(ep))
+		w.disconnect(ep)
 	case 18:
 		if rapid.IntRange(0, 3).Draw(w.t, "expire") == 0 {
 			clear(w.sessions)
@@ -128,21 +124,10 @@ func (w *world) heal() {
 		if w.c.Pending() == 0 {
 			return
 		}
-		for len(w.requests) > 0 {
-			fl := w.requests[0]
-			w.requests = w.requests[1:]
-			w.receive(fl, false)
-		}
-		for len(w.answers) > 0 {
-			fl := w.answers[0]
-			w.answers = w.answers[1:]
-			w.c.Response(w.instant(), fl.ep, fl.resp)
-		}
+		w.deliverAll()
 		w.pump()
 		if len(w.requests) == 0 && w.c.Pending() > 0 {
-			require.NotEqual(w.t, env.Never, w.c.Deadline(), "operations are left and nothing would wake them")
-			w.now = max(w.now, int64(w.c.Deadline()))
-			w.c.Tick(w.instant())
+			w.wake()
 			w.pump()
 		}
 	}
@@ -164,17 +149,7 @@ func (w *world) verify() {
 	require.Len(w.t, w.done, w.serial, "CORE-1")
 	require.Empty(w.t, w.open)
 	for tag, d := range w.done {
-		n := w.applied[tag]
-		switch {
-		case d.Outcome == OK && d.Result.ConditionFailed:
-			require.Zero(w.t, n, "%s: its condition failed, yet it was applied", tag)
-		case d.Outcome == OK && d.Result.Applied:
-			require.Equal(w.t, 1, n, "%s is OK, so it was applied exactly once", tag)
-		case d.Outcome == Failed:
-			require.Zero(w.t, n, "%s failed, so it was never applied: %v", tag, d.Err)
-		case d.Outcome == Unknown:
-			require.LessOrEqual(w.t, n, 1, "%s is unknown, so it was applied at most once", tag)
-		}
+		w.verifyApplied(tag, &d, w.applied[tag])
 		require.Equal(w.t, d.Outcome == OK, d.Err == nil)
 	}
 }

@@ -22,22 +22,13 @@ func (w *shardWorld) step() {
 	case 4:
 		w.cancel()
 	case 5, 6, 7, 8:
-		if fl, ok := takeAt(w.t, &w.requests); ok {
-			w.receive(fl, true)
-		}
+		w.deliverRequest()
 	case 9, 10, 11:
-		if fl, ok := takeAt(w.t, &w.answers); ok {
-			w.c.Response(w.instant(), fl.ep, fl.resp)
-			if rapid.IntRange(0, 4).Draw(w.t, "again") == 0 {
-				w.answers = append(w.answers, fl)
-			}
-		}
+		w.deliverAnswer()
 	case 12:
 		takeAt(w.t, &w.answers)
 	case 13:
-		if fl, ok := takeAt(w.t, &w.proposed); ok && rapid.Bool().Draw(w.t, "commits") {
-			w.execute(fl.req)
-		}
+		w.decideProposal()
 	case 14:
 		w.elect(part)
 	case 15:
@@ -49,7 +40,7 @@ func (w *shardWorld) step() {
 	case 17, 18, 19:
 		w.connect(ep)
 	case 20:
-		w.c.Disconnected(w.instant(), ep, w.disconnect(ep))
+		w.disconnect(ep)
 	case 21:
 		if rapid.IntRange(0, 3).Draw(w.t, "expire") == 0 {
 			clear(w.parts[part].sessions)
@@ -70,21 +61,12 @@ func (w *shardWorld) step() {
 	w.pump()
 }
 
-func (w *shardWorld) cancel() {
-	target := fmt.Sprintf("op%d", rapid.IntRange(1, w.serial+1).Draw(w.t, "target"))
-	for id, tag := range w.open {
-		if tag == target {
-			w.c.Cancel(w.instant(), id)
-		}
-	}
-}
-
 // restart breaks the links to a node, which then may belong to another cluster.
 func (w *shardWorld) restart(node int, stray bool) {
 	w.strays[node] = stray
 	for ep := range w.up {
 		if w.nodeAt[ep] == node && w.up[ep] {
-			w.c.Disconnected(w.instant(), ep, w.disconnect(ep))
+			w.disconnect(ep)
 		}
 	}
 }
@@ -126,21 +108,10 @@ func (w *shardWorld) heal() {
 		if w.c.Pending() == 0 && len(w.scans) == 0 {
 			return
 		}
-		for len(w.requests) > 0 {
-			fl := w.requests[0]
-			w.requests = w.requests[1:]
-			w.receive(fl, false)
-		}
-		for len(w.answers) > 0 {
-			fl := w.answers[0]
-			w.answers = w.answers[1:]
-			w.c.Response(w.instant(), fl.ep, fl.resp)
-		}
+		w.deliverAll()
 		w.pump()
 		if len(w.requests) == 0 && len(w.hung) == 0 && w.c.Pending() > 0 {
-			require.NotEqual(w.t, env.Never, w.c.Deadline(), "operations are left and nothing would wake them")
-			w.now = max(w.now, int64(w.c.Deadline()))
-			w.c.Tick(w.instant())
+			w.wake()
 			w.pump()
 		}
 	}
@@ -188,20 +159,11 @@ func (w *shardWorld) times(tag string) int {
 }
 
 func (w *shardWorld) verifyOne(tag string, op *Op, d *Completion) {
-	n := w.times(tag)
 	if op.Kind == Batch {
 		w.verifyBatch(op, d)
 	}
-	switch {
-	case d.Outcome == OK && d.Result.ConditionFailed:
-		require.Zero(w.t, n, "%s: its condition failed, yet it was applied", tag)
-	case d.Outcome == OK && d.Result.Applied:
-		require.Equal(w.t, 1, n, "%s is OK, so it was applied exactly once", tag)
-	case d.Outcome == Failed:
-		require.Zero(w.t, n, "%s failed, so it was never applied: %v", tag, d.Err)
-	case d.Outcome == Unknown:
-		require.LessOrEqual(w.t, n, 1, "%s is unknown, so it was applied at most once", tag)
-	case op.Kind == Get && d.Result.Found:
+	w.verifyApplied(tag, d, w.times(tag))
+	if op.Kind == Get && d.Result.Found {
 		require.Equal(w.t, w.keyOf[string(d.Result.Value)], string(op.Key))
 	}
 }
@@ -341,20 +303,10 @@ func TestWipedClusterIsNoticed(t *testing.T) {
 				w.connect(ep)
 			}
 			w.pump()
-			for len(w.requests) > 0 {
-				fl := w.requests[0]
-				w.requests = w.requests[1:]
-				w.receive(fl, false)
-			}
-			for len(w.answers) > 0 {
-				fl := w.answers[0]
-				w.answers = w.answers[1:]
-				w.c.Response(w.instant(), fl.ep, fl.resp)
-			}
+			w.deliverAll()
 			w.pump()
 			if len(w.requests) == 0 && w.c.Pending() > 0 {
-				w.now = max(w.now, int64(w.c.Deadline()))
-				w.c.Tick(w.instant())
+				w.wake()
 				w.pump()
 			}
 			require.Less(t, w.now-wiped, int64(1000), "operations go on for long in a cluster that is not theirs")

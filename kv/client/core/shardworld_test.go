@@ -13,23 +13,16 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// shardWorld is a core, its sharded cluster, and what the test knows about each operation.
+// shardWorld is a core and its sharded cluster. All three parts share the links.
 type shardWorld struct {
+	*links
 	*fakeShards
-	c      *Core
-	now    int64
-	serial int
-	open   map[OpID]string
-	specs  map[string]Op
-	done   map[string]Completion
+	*schedule
+	specs map[string]Op
 	// keyOf is the key of each written value.
 	keyOf map[string]string
 	// hung are endpoints that were closed by the core and not yet reported as closed.
 	hung []int
-	// sent, acked and ids are as in world, by partition.
-	sent  map[[3]uint64]string
-	acked map[[2]uint64]uint64
-	ids   map[uint64]bool
 	// twins: there are only batches over two keys that are written together.
 	twins bool
 	// walks are all scans. scans are those whose next page is due.
@@ -84,10 +77,10 @@ func newShardWorld(t *rapid.T, cramped bool) *shardWorld {
 	for i := range configured {
 		cfg.Addresses = append(cfg.Addresses, fmt.Sprintf("addr%d", i))
 	}
+	shards := newFakeShards(t, nodes, rapid.IntRange(1, 4).Draw(t, "partitions"), rapid.Uint64Range(1, 8).Draw(t, "serverWindow"))
 	w := &shardWorld{
-		fakeShards: newFakeShards(t, nodes, rapid.IntRange(1, 4).Draw(t, "partitions"), rapid.Uint64Range(1, 8).Draw(t, "serverWindow")),
-		c:          New(cfg, 0), open: map[OpID]string{}, specs: map[string]Op{}, done: map[string]Completion{},
-		keyOf: map[string]string{}, sent: map[[3]uint64]string{}, acked: map[[2]uint64]uint64{}, ids: map[uint64]bool{},
+		links: shards.links, fakeShards: shards, schedule: newSchedule(cfg, shards, shards.links),
+		specs: map[string]Op{}, keyOf: map[string]string{},
 	}
 	for i := range configured {
 		w.nodeAt, w.up = append(w.nodeAt, i), append(w.up, false)
@@ -99,8 +92,6 @@ func newShardWorld(t *rapid.T, cramped bool) *shardWorld {
 	}
 	return w
 }
-
-func (w *shardWorld) instant() env.Instant { return env.Instant(w.now) }
 
 // write is a random item with a unique value, or a unique key to delete.
 func (w *shardWorld) write(tag string) Item {
@@ -235,62 +226,27 @@ func (w *shardWorld) pump() {
 		require.GreaterOrEqual(w.t, ep, w.c.cfg.Endpoints, "CORE-16: a configured endpoint is hung up")
 		w.hung = append(w.hung, ep)
 	}
-	for i := range out.Done {
-		w.ended(&out.Done[i])
-	}
-	for _, s := range out.Sends {
-		require.True(w.t, w.up[s.Endpoint], "sent to an endpoint that is not connected")
-		require.NotContains(w.t, w.hung, s.Endpoint, "CORE-16: sent to an endpoint that is hung up")
-		w.checkSend(s.Request)
-		w.requests = append(w.requests, flight{ep: s.Endpoint, req: s.Request})
-	}
-}
-
-func (w *shardWorld) ended(d *Completion) {
-	if s, ok := d.Tag.(*walk); ok {
-		w.turned(s, d)
-		return
-	}
-	tag := d.Tag.(string)
-	_, twice := w.done[tag]
-	require.False(w.t, twice, "CORE-1: %s completed twice", tag)
-	w.done[tag] = *d
-	delete(w.open, d.Op)
-}
-
-func (w *shardWorld) checkSend(req *kvpb.Request) {
-	require.False(w.t, w.ids[req.Id], "CORE-2: id %d used twice", req.Id)
-	w.ids[req.Id] = true
-	for _, op := range req.Ops {
-		require.True(w.t, w.partition(op.Key) == int(req.Partition) || req.Kind == kvpb.RequestKind_TXN, "CORE-11: %s sent to another partition", op.Key)
-	}
-	if req.Session == 0 {
-		return
-	}
-	session := [2]uint64{req.Partition, req.Session}
-	w.acked[session] = max(w.acked[session], req.Acked)
-	for seq := uint64(1); seq <= req.Acked; seq++ {
-		// Parts of a MultiPut end before the whole does, and aborted transactions are retried.
-		number := [3]uint64{req.Partition, req.Session, seq}
-		if tag, ok := w.sent[number]; ok && !strings.Contains(tag, ".") && tag != "" && !w.aborted[number] {
-			require.Contains(w.t, w.done, tag, "CORE-4: acknowledged %d before it completed", seq)
+	for _, d := range out.Done {
+		if s, ok := d.Tag.(*walk); ok {
+			w.turned(s, &d)
+		} else {
+			w.complete(d)
 		}
 	}
-	if req.Seq == 0 {
-		return
+	for _, s := range out.Sends {
+		require.NotContains(w.t, w.hung, s.Endpoint, "CORE-16: sent to an endpoint that is hung up")
+		req := s.Request
+		for _, op := range req.Ops {
+			require.True(w.t, w.partition(op.Key) == int(req.Partition) || req.Kind == kvpb.RequestKind_TXN, "CORE-11: %s sent to another partition", op.Key)
+		}
+		w.send(s)
 	}
-	require.Greater(w.t, req.Seq, w.acked[session], "CORE-4: number sent after it was acknowledged")
-	key := [3]uint64{req.Partition, req.Session, req.Seq}
-	if tag, ok := w.sent[key]; ok {
-		require.Equal(w.t, tag, tagOf(req), "CORE-3: one number for two writes")
-	}
-	w.sent[key] = tagOf(req)
 }
 
 // close reports an endpoint as closed: nothing more comes from it.
 func (w *shardWorld) close(ep int) {
 	w.hung = slices.DeleteFunc(w.hung, func(e int) bool { return e == ep })
-	w.c.Disconnected(w.instant(), ep, w.disconnect(ep))
+	w.disconnect(ep)
 	w.answers = slices.DeleteFunc(w.answers, func(fl flight) bool { return fl.ep == ep })
 	w.c.Closed(w.instant(), ep)
 }
