@@ -402,13 +402,14 @@ func TestLateAppendsAfterCompaction(t *testing.T) {
 // Claim: a crash between Restore and the mark's write loses nothing. Method: lose the write, repair
 // like the shell, continue.
 func TestCrashBeforeTheMarkIsDurable(t *testing.T) {
-	d := &disk{state: HardState{Term: 5}, entries: []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 5}}}
-	m := markAt(4, 6, 1, 2, 3)
-	d.repair(m)
+	d := newDisk(HardState{Term: 5}, []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 5}})
+	d.Installed = markAt(4, 6, 1, 2, 3)
+	d.repair()
 	r, err := New(testConfig(1, 3), d.restored(4), 0)
 	require.NoError(t, err)
 	require.NoError(t, r.CheckInvariants())
 	require.Equal(t, []uint64{6, 4, 4, 4}, []uint64{r.Term(), r.Commit(), r.LastIndex(), r.Durable()})
-	d.repair(markAt(3, 5, 1))
-	require.Equal(t, uint64(4), d.mark.Index, "an older record than the log's own mark")
+	d.Installed = markAt(3, 5, 1)
+	d.repair()
+	require.Equal(t, uint64(4), d.Mark.Index, "an older record than the log's own mark")
 }

@@ -91,9 +91,9 @@ func TestRestoredStateIsValidated(t *testing.T) {
 // Claim: the commit hint counts up to the end of the log. Method: hints below, within and beyond.
 func TestRestoredCommitIsAHint(t *testing.T) {
 	for hint, want := range map[uint64]uint64{0: 2, 3: 3, 9: 4} {
-		d := disk{state: HardState{Term: 2, Commit: hint}}
+		d := newDisk(HardState{Term: 2, Commit: hint}, nil)
 		for i := range uint64(4) {
-			d.entries = append(d.entries, Entry{Index: i + 1, Term: 2})
+			d.Entries = append(d.Entries, Entry{Index: i + 1, Term: 2})
 		}
 		r, err := New(testConfig(1, 3), d.restored(2), 0)
 		require.NoError(t, err)

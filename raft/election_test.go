@@ -170,8 +170,8 @@ func TestTermsCannotFreeze(t *testing.T) {
 	c.skipSpecification()
 	c.crash(3)
 	for id, d := range map[ReplicaID]*disk{
-		1: {state: HardState{Term: 2}, entries: []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 2}}},
-		2: {state: HardState{Term: 9}, entries: []Entry{{Index: 1, Term: 1}}},
+		1: newDisk(HardState{Term: 2}, []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 2}}),
+		2: newDisk(HardState{Term: 9}, []Entry{{Index: 1, Term: 1}}),
 	} {
 		c.crash(id)
 		c.disks[id] = d

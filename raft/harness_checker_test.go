@@ -59,7 +59,7 @@ func TestClusterReportsARejectedStep(t *testing.T) {
 		}
 		c.t = audit
 		c.crash(id)
-		c.disks[id].state.Vote = 0
+		c.disks[id].State.Vote = 0
 		c.start(id)
 		require.Equal(t, checked, audit.failed)
 		if checked {

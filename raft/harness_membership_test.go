@@ -24,8 +24,6 @@ type transit struct {
 type snapshots struct {
 	sendings []sending
 	transits []transit
-	// installed is what each engine took over last.
-	installed map[ReplicaID]Mark
 	// known is the configuration that each shell was told of.
 	known             map[ReplicaID]confchange.Config
 	restores, changes int
@@ -96,7 +94,7 @@ func (c *cluster) install(t *transit) bool {
 	if t.mark.Index <= c.applied[t.to] {
 		return true
 	}
-	c.installed[t.to], c.applied[t.to] = t.mark, t.mark.Index
+	c.disks[t.to].Installed, c.applied[t.to] = t.mark, t.mark.Index
 	require.NoError(c.t, r.Restore(c.now, t.mark))
 	c.restores++
 	c.after(t.to)

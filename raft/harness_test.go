@@ -89,7 +89,7 @@ func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *c
 		t: withoutHelper{t}, rng: rand.New(rand.NewPCG(seed, 1)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
 		disks: map[ReplicaID]*disk{}, cut: map[[2]ReplicaID]bool{}, delay: time.Millisecond, syncDisk: true,
 		leaders: map[uint64]ReplicaID{}, applied: map[ReplicaID]uint64{}, readFloor: map[uint64]uint64{},
-		snapshots: snapshots{installed: map[ReplicaID]Mark{}, known: map[ReplicaID]confchange.Config{}},
+		snapshots: snapshots{known: map[ReplicaID]confchange.Config{}},
 		checker:   NewChecker(),
 	}
 	for i := range n {
@@ -106,7 +106,7 @@ func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *c
 }
 
 func (c *cluster) start(id ReplicaID) {
-	c.disks[id].repair(c.installed[id])
+	c.disks[id].repair()
 	cfg := c.cfgs[id]
 	cfg.Observer = clusterObserver{c, id}
 	r, err := New(cfg, c.disks[id].restored(c.applied[id]), c.now)
@@ -303,10 +303,10 @@ func (c *cluster) answerFetch(fail bool) {
 	f := c.fetches[0]
 	c.fetches = c.fetches[1:]
 	d := c.disks[f.id]
-	if fail || f.Hi > d.last() || f.Lo <= d.mark.Index {
+	if fail || f.Hi > d.last() || f.Lo <= d.Mark.Index {
 		c.nodes[f.id].Fetched(f.Peer, f.Lo, nil)
 	} else {
-		part := d.entries[f.Lo-1-d.mark.Index : f.Hi-d.mark.Index]
+		part := d.Entries[f.Lo-1-d.Mark.Index : f.Hi-d.Mark.Index]
 		n, _ := prefix(part, f.MaxBytes)
 		c.nodes[f.id].Fetched(f.Peer, f.Lo, slices.Clone(part[:n]))
 	}

@@ -156,9 +156,9 @@ func TestBacktrackingSkipsTerms(t *testing.T) {
 		}
 		return es
 	}
-	c.disks[1] = &disk{state: HardState{Term: 20}, entries: long(8)}
-	c.disks[2] = &disk{state: HardState{Term: 20}, entries: long(2)}
-	c.disks[3] = &disk{state: HardState{Term: 20}, entries: long(5)}
+	c.disks[1] = newDisk(HardState{Term: 20}, long(8))
+	c.disks[2] = newDisk(HardState{Term: 20}, long(2))
+	c.disks[3] = newDisk(HardState{Term: 20}, long(5))
 	refusals := 0
 	c.filter = func(m Message) bool {
 		if m.Type == MsgAppendResp && m.Reject {
@@ -215,7 +215,7 @@ func TestRestartedFollowerIsNudged(t *testing.T) {
 	c.agree("all hold it")
 	id := l.ID()%3 + 1
 	c.crash(id)
-	c.disks[id].state.Commit = 0
+	c.disks[id].State.Commit = 0
 	c.applied[id] = 0
 	c.start(id)
 	require.Zero(t, c.nodes[id].Commit())

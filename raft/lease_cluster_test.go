@@ -103,7 +103,7 @@ func (d *drifting) after(id ReplicaID) {
 		d.settleReads(id, &out)
 		d.observe(r)
 		for _, f := range out.Fetches {
-			part := d.disks[id].entries[f.Lo-1 : f.Hi]
+			part := d.disks[id].Entries[f.Lo-1 : f.Hi]
 			n, _ := prefix(part, f.MaxBytes)
 			r.Fetched(f.Peer, f.Lo, slices.Clone(part[:n]))
 		}

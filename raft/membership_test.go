@@ -78,7 +78,7 @@ func TestTruncationRollsBackConfigurations(t *testing.T) {
 			entries := []Entry{entryOf(2, 5, joint), entryOf(3, 5, left), entryOf(4, 5, more)}
 			s.appended(1, 1, 0, entries...)
 			if restart {
-				d := disk{state: HardState{Term: 5}, entries: append([]Entry{{Index: 1, Term: 1}}, entries...)}
+				d := newDisk(HardState{Term: 5}, append([]Entry{{Index: 1, Term: 1}}, entries...))
 				r, err := New(testConfig(1, 3), d.restored(0), 0)
 				require.NoError(t, err)
 				s = &solo{Raft: r, t: t}

@@ -22,12 +22,12 @@ func newSolo(t *testing.T, n int, change func(*Config), term uint64, terms ...ui
 	if change != nil {
 		change(&cfg)
 	}
-	d := disk{state: HardState{Term: term}}
+	d := newDisk(HardState{Term: term}, nil)
 	for i, et := range terms {
-		d.entries = append(d.entries, Entry{Index: uint64(i + 1), Term: et, Data: []byte{byte(et)}})
+		d.Entries = append(d.Entries, Entry{Index: uint64(i + 1), Term: et, Data: []byte{byte(et)}})
 	}
 	restored := d.restored(0)
-	restored.Tail = d.entries
+	restored.Tail = d.Entries
 	r, err := New(cfg, restored, 0)
 	require.NoError(t, err)
 	return &solo{Raft: r, t: t}
