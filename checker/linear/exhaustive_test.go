@@ -1,11 +1,11 @@
 package linear_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/stretchr/testify/require"
@@ -142,7 +142,7 @@ func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
 		res := linear.Check(h, linear.Options{})
 		require.Empty(t, res.Undecided)
 		if want != (len(res.Findings) == 0) {
-			t.Fatalf("seed %d: trying all orders says %v, the checker says %v\n%s", seed, want, res.Findings, listing{h})
+			t.Fatalf("seed %d: trying all orders says %v, the checker says %v\n%s", seed, want, res.Findings, checkertest.Listing(h))
 		}
 		if want {
 			passed++
@@ -165,25 +165,13 @@ func TestBothWaysNameTheSameOperation(t *testing.T) {
 		scramble(rng, h)
 		require.NoError(t, h.Validate())
 		fast, slow := linear.Check(h, linear.Options{}), linear.Check(h, linear.Options{PorcupineOnly: true})
-		require.Len(t, fast.Findings, len(slow.Findings), "seed %d\n%s", seed, listing{h})
+		require.Len(t, fast.Findings, len(slow.Findings), "seed %d\n%s", seed, checkertest.Listing(h))
 		for i := range slow.Findings {
 			found++
-			require.Equal(t, slow.Findings[i].Operation, fast.Findings[i].Operation, "seed %d\n%s", seed, listing{h})
+			require.Equal(t, slow.Findings[i].Operation, fast.Findings[i].Operation, "seed %d\n%s", seed, checkertest.Listing(h))
 			require.Equal(t, slow.Findings[i].Aspect, fast.Findings[i].Aspect)
 			require.Equal(t, slow.Findings[i].Related, fast.Findings[i].Related)
 		}
 	}
 	require.Greater(t, found, 1000)
-}
-
-// listing prints a history, but only if an assertion fails and formats its message.
-type listing struct{ *history.History }
-
-func (h listing) String() string {
-	text := ""
-	for i := range h.Operations {
-		op := &h.Operations[i]
-		text += fmt.Sprintf("%d: [%d,%d] at %d: %s\n", op.ID, op.Call, op.Return, op.Result.Index, linear.Describe(op))
-	}
-	return text
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
 	"github.com/holdfastdb/holdfast/internal/race"
@@ -132,7 +133,7 @@ func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
 		want := plain(h.Operations)
 		got, decided := linear.Lazily(h.Operations)
 		require.True(t, decided)
-		require.Equal(t, want, got, "seed %d\n%s", seed, listing{h})
+		require.Equal(t, want, got, "seed %d\n%s", seed, checkertest.Listing(h))
 		if want {
 			legal++
 		} else {
@@ -170,7 +171,7 @@ func TestLazySearchAgreesWithZones(t *testing.T) {
 		if want == zone.Undecided {
 			continue
 		}
-		require.Equal(t, want == zone.Accept, got, "seed %d\n%s", seed, listing{h})
+		require.Equal(t, want == zone.Accept, got, "seed %d\n%s", seed, checkertest.Listing(h))
 		if got {
 			legal++
 		} else {

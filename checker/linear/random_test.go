@@ -2,13 +2,21 @@ package linear_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
+
+// simulate runs n operations of some clients on one key.
+func simulate(seed uint64, n, clients int, hide, lossy float64) *history.History {
+	of := checkertest.Shape{Operations: n, Clients: clients, Hide: hide, Lossy: lossy, DeleteVersions: true}
+	return checkertest.Simulate(rand.New(rand.NewPCG(seed, 1)), of)
+}
 
 // draw makes a linearizable history that ends at rest.
 func draw(t *rapid.T, clients int, lossy float64) *history.History {
@@ -24,7 +32,7 @@ func TestHistoriesOfACorrectRegisterPass(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := draw(t, rapid.IntRange(1, 5).Draw(t, "clients"), rapid.SampledFrom([]float64{0, 0.1, 0.4}).Draw(t, "lossy"))
 		res := linear.Check(h, linear.Options{})
-		require.Empty(t, res.Findings, listing{h})
+		require.Empty(t, res.Findings, checkertest.Listing(h))
 		require.Empty(t, res.Undecided)
 	})
 }
@@ -91,7 +99,7 @@ func TestChangedResponsesOfASequentialHistoryAreRejected(t *testing.T) {
 				}
 			}
 		}
-		require.Len(t, linear.Check(h, linear.Options{}).Findings, 1, listing{h})
+		require.Len(t, linear.Check(h, linear.Options{}).Findings, 1, checkertest.Listing(h))
 	})
 	require.Positive(t, changed)
 }

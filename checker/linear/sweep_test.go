@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/internal/race"
 )
@@ -100,8 +101,8 @@ func TestSweepAgreesWithTryingAllOrders(t *testing.T) {
 		require.NoError(t, h.Validate())
 		want := exhaustive(h.Operations)
 		got, decided := linear.ByStates(h.Operations)
-		require.True(t, decided, "seed %d\n%s", seed, listing{h})
-		require.Equal(t, want, got, "seed %d\n%s", seed, listing{h})
+		require.True(t, decided, "seed %d\n%s", seed, checkertest.Listing(h))
+		require.Equal(t, want, got, "seed %d\n%s", seed, checkertest.Listing(h))
 		if want {
 			legal++
 		} else {
@@ -127,7 +128,7 @@ func TestSweepWithVersionsOnlyRefutes(t *testing.T) {
 		if !decided {
 			continue
 		}
-		require.Equal(t, exhaustive(h.Operations), legal, "seed %d\n%s", seed, listing{h})
+		require.Equal(t, exhaustive(h.Operations), legal, "seed %d\n%s", seed, checkertest.Listing(h))
 		if !legal {
 			refuted++
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/stretchr/testify/require"
@@ -178,9 +179,9 @@ func TestWitnessAcceptsOnlyWhatTryingAllOrdersAccepts(t *testing.T) {
 		}
 		legal := exhaustive(h.Operations)
 		if accepted && !legal {
-			t.Fatalf("seed %d: accepted by its witness, but no order explains it\n%s", seed, listing{h})
+			t.Fatalf("seed %d: accepted by its witness, but no order explains it\n%s", seed, checkertest.Listing(h))
 		}
-		require.True(t, legal || corrupted, "the store of this test is wrong: seed %d\n%s", seed, listing{h})
+		require.True(t, legal || corrupted, "the store of this test is wrong: seed %d\n%s", seed, checkertest.Listing(h))
 		illegal += count(!legal)
 		valid += count(!corrupted)
 		acceptedValid += count(accepted && !corrupted)
@@ -220,9 +221,9 @@ func TestWitnessAcceptsEveryHistoryWithAllResponses(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := runLogStore(rng, 1+rng.IntN(400), 1+rng.IntN(8), 0)
 		require.NoError(t, h.Validate())
-		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, listing{h})
+		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, checkertest.Listing(h))
 		restore(h, 1000)
-		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, listing{h})
+		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, checkertest.Listing(h))
 	}
 }
 

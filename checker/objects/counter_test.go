@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/consistency"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/objects"
 )
 
@@ -234,7 +235,7 @@ func BenchmarkMillionCounter(b *testing.B) {
 }
 
 func benchmarkVerdict(b *testing.B, m objects.Model, ops []objects.Operation, broken bool) {
-	benchmarkProcessTime(b, func() {
+	checkertest.BenchmarkCPU(b, func() {
 		f, steps := stepsOf(b, m, ops)
 		require.Equal(b, broken, f != nil)
 		b.ReportMetric(float64(steps), "steps/op")

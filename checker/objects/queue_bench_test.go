@@ -4,29 +4,13 @@ package objects_test
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/objects"
 )
-
-// benchmarkProcessTime runs check, and reports the CPU time of the process, which includes that of
-// the garbage collector.
-func benchmarkProcessTime(b *testing.B, check func()) {
-	used := func() float64 {
-		var u syscall.Rusage
-		require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()
-	}
-	start := used()
-	for b.Loop() {
-		check()
-	}
-	b.ReportMetric((used()-start)/float64(b.N), "cpu-s/op")
-}
 
 // BenchmarkMillion checks a million operations by 32 clients, with 1% unknown outcomes.
 func BenchmarkMillion(b *testing.B) {
@@ -35,7 +19,7 @@ func BenchmarkMillion(b *testing.B) {
 		run := func(m objects.Model, variant string, history func() []objects.Operation) {
 			b.Run(fmt.Sprintf("%s/%s/violation=%v", m, variant, broken), func(b *testing.B) {
 				ops := history()
-				benchmarkProcessTime(b, func() { requireFastVerdict(b, m, ops, broken) })
+				checkertest.BenchmarkCPU(b, func() { requireFastVerdict(b, m, ops, broken) })
 			})
 		}
 		run(objects.Queue, "short", func() []objects.Operation { return largeQueueHistory(operations, false, broken) })
@@ -49,7 +33,7 @@ func BenchmarkMillion(b *testing.B) {
 // BenchmarkHopelessSearch measures how long a search takes to reach the default bounds.
 func BenchmarkHopelessSearch(b *testing.B) {
 	ops := hardQueue()
-	benchmarkProcessTime(b, func() {
+	checkertest.BenchmarkCPU(b, func() {
 		r, err := objects.Check(objects.Queue, ops, objects.Options{})
 		require.NoError(b, err)
 		require.Len(b, r.Undecided, 1)

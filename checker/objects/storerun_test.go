@@ -3,14 +3,13 @@ package objects_test
 import (
 	"flag"
 	"math/rand/v2"
-	"runtime"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/objects"
 )
 
@@ -166,15 +165,5 @@ func storeForget(ops []objects.Operation, f *objects.Finding) []objects.Operatio
 
 // storeBenchmark measures the check of a correct history in CPU seconds.
 func storeBenchmark(b *testing.B, m objects.Model, ops []objects.Operation) {
-	cpu := func() float64 {
-		var u syscall.Rusage
-		require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-		return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
-	}
-	runtime.GC()
-	start := cpu()
-	for b.Loop() {
-		require.Nil(b, storeFinding(b, m, ops, objects.Options{}))
-	}
-	b.ReportMetric((cpu()-start)/float64(b.N), "cpu-s/op")
+	checkertest.BenchmarkCPU(b, func() { require.Nil(b, storeFinding(b, m, ops, objects.Options{})) })
 }

@@ -2,22 +2,11 @@ package txn_test
 
 import (
 	"math/rand/v2"
-	"runtime"
-	"syscall"
 	"testing"
-	"time"
 
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/txn"
 )
-
-// cpuTime is what the process has used of all processors.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
 
 // BenchmarkMillionTransactions checks transactions of up to four operations on 10 000 keys by 32
 // clients: with all versions, without any, with unknown outcomes, with deletes too, and as lists.
@@ -38,15 +27,12 @@ func BenchmarkMillionTransactions(b *testing.B) {
 			b.Run(string(store.provides)+"/"+c.name, func(b *testing.B) {
 				c.isolation = store.isolation
 				h := simulate(rand.New(rand.NewPCG(1, 1)), c.shape)
-				runtime.GC()
 				b.ReportAllocs()
-				begin := cpuTime(b)
-				for b.Loop() {
+				checkertest.BenchmarkCPU(b, func() {
 					if res := txn.Check(h, txn.Options{Consistency: store.provides}); len(res.Findings)+len(res.Undecided) > 0 {
 						b.Fatal(res)
 					}
-				}
-				b.ReportMetric((cpuTime(b)-begin).Seconds()/float64(b.N), "cpu-s/op")
+				})
 			})
 		}
 	}

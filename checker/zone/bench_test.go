@@ -3,12 +3,10 @@ package zone_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"runtime"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/zone"
 )
 
@@ -19,36 +17,23 @@ func large(keys, perKey, clients int, lossy float64) []*history.History {
 	rng := rand.New(rand.NewPCG(uint64(keys), uint64(perKey)))
 	list := make([]*history.History, keys)
 	for k := range list {
-		list[k] = simulate(rng, shape{operations: perKey, clients: clients, lossy: lossy, places: true})
+		list[k] = checkertest.Simulate(rng, checkertest.Shape{Operations: perKey, Clients: clients, Lossy: lossy, Places: true})
 	}
 	return list
 }
 
 func benchmark(b *testing.B, keys ...*history.History) {
 	n := 0
-	runtime.GC()
 	b.ReportAllocs()
-	begin := cpuTime(b)
-	for b.Loop() {
+	checkertest.BenchmarkCPU(b, func() {
 		for _, h := range keys {
 			n += len(h.Operations)
 			if res := zone.Check(pointers(h), history.Never, zone.Unlimited()); res.Answer != zone.Accept {
 				b.Fatal(res)
 			}
 		}
-	}
+	})
 	b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "ops/s")
-	b.ReportMetric((cpuTime(b)-begin).Seconds()/float64(b.N), "cpu-s/op")
-}
-
-// cpuTime returns the CPU time that the process has used, which is more meaningful than elapsed
-// time on a shared machine.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 func BenchmarkZoneMillionOperationsThousandKeys(b *testing.B) {
@@ -61,17 +46,17 @@ func BenchmarkZoneOneKey64Clients(b *testing.B) {
 	for _, lossy := range []float64{0, 0.01, 0.05} {
 		for _, reporting := range []struct {
 			name string
-			shape
+			checkertest.Shape
 		}{
-			{"places", shape{places: true}},
-			{"versions", shape{deleteVersions: true}},
-			{"no-versions-of-erasures", shape{}},
-			{"no-versions", shape{hide: 1, unversioned: true}},
+			{"places", checkertest.Shape{Places: true}},
+			{"versions", checkertest.Shape{DeleteVersions: true}},
+			{"no-versions-of-erasures", checkertest.Shape{}},
+			{"no-versions", checkertest.Shape{Hide: 1, Unversioned: true}},
 		} {
-			of := reporting.shape
-			of.operations, of.clients, of.lossy = 100_000, 64, lossy
+			of := reporting.Shape
+			of.Operations, of.Clients, of.Lossy = 100_000, 64, lossy
 			b.Run(fmt.Sprintf("unknown=%v/%s", lossy, reporting.name), func(b *testing.B) {
-				benchmark(b, simulate(rand.New(rand.NewPCG(1, 100_000)), of))
+				benchmark(b, checkertest.Simulate(rand.New(rand.NewPCG(1, 100_000)), of))
 			})
 		}
 	}

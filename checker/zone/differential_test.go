@@ -1,13 +1,13 @@
 package zone_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
 	"github.com/stretchr/testify/require"
@@ -29,12 +29,12 @@ func histories(t *testing.T) uint64 {
 
 // drawShape draws the shape of a history that is small enough for the search to decide, and full of
 // odd cases.
-func drawShape(rng *rand.Rand) shape {
+func drawShape(rng *rand.Rand) checkertest.Shape {
 	pick := func(of ...float64) float64 { return of[rng.IntN(len(of))] }
-	return shape{
-		operations: 2 + rng.IntN(14), clients: 1 + rng.IntN(5),
-		hide: pick(0, 0, 0.3, 1), lossy: pick(0, 0.1, 0.5), repeat: pick(0, 0, 0, 0.3),
-		plain: rng.IntN(6) == 0, deleteVersions: rng.IntN(2) == 0,
+	return checkertest.Shape{
+		Operations: 2 + rng.IntN(14), Clients: 1 + rng.IntN(5),
+		Hide: pick(0, 0, 0.3, 1), Lossy: pick(0, 0.1, 0.5), Repeat: pick(0, 0, 0, 0.3),
+		Plain: rng.IntN(6) == 0, DeleteVersions: rng.IntN(2) == 0,
 	}
 }
 
@@ -77,7 +77,7 @@ func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid boo
 	res := linear.Check(h, linear.Options{PorcupineOnly: true})
 	require.Empty(t, res.Undecided)
 	legal := len(res.Findings) == 0
-	require.True(t, legal || !valid, "the register of this test is wrong: seed %d\n%s", seed, listing{h})
+	require.True(t, legal || !valid, "the register of this test is wrong: seed %d\n%s", seed, checkertest.Listing(h))
 	c.compared++
 	clean := unique(h) || versioned(h)
 	if clean {
@@ -85,14 +85,14 @@ func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid boo
 	}
 	switch {
 	case j.Answer == zone.Undecided:
-		require.NotContains(t, j.Reason, "not a linear order", "seed %d\n%s", seed, listing{h})
+		require.NotContains(t, j.Reason, "not a linear order", "seed %d\n%s", seed, checkertest.Listing(h))
 		c.undecided++
 		c.reasons[j.Reason]++
 		if clean {
 			c.undecidedClean++
 		}
 	case (j.Answer == zone.Accept) != legal:
-		t.Fatalf("seed %d: the zones say %v (%s: %s, %v), porcupine says %v\n%s", seed, j.Answer, j.Rule, j.Reason, j.Set, legal, listing{h})
+		t.Fatalf("seed %d: the zones say %v (%s: %s, %v), porcupine says %v\n%s", seed, j.Answer, j.Rule, j.Reason, j.Set, legal, checkertest.Listing(h))
 	case legal:
 		c.accepted++
 	default:
@@ -108,7 +108,7 @@ func TestZonesAgreeWithPorcupine(t *testing.T) {
 	c := tally{rules: make(map[string]int), reasons: make(map[string]int)}
 	for seed := range histories(t) {
 		rng := rand.New(rand.NewPCG(seed, 5))
-		h := simulate(rng, drawShape(rng))
+		h := checkertest.Simulate(rng, drawShape(rng))
 		valid := seed%4 == 0
 		if !valid {
 			corrupt(rng, h)
@@ -123,16 +123,4 @@ func TestZonesAgreeWithPorcupine(t *testing.T) {
 	require.Greater(t, c.accepted, c.compared/6)
 	require.Greater(t, c.rejected, c.compared/6)
 	require.Less(t, c.undecidedClean, c.clean/100+1)
-}
-
-// listing prints a history, but only if an assertion fails and formats its message.
-type listing struct{ *history.History }
-
-func (h listing) String() string {
-	text := ""
-	for i := range h.Operations {
-		op := &h.Operations[i]
-		text += fmt.Sprintf("%d: [%d,%d] %s found %v\n", i, op.Call, op.Return, linear.Describe(op), op.Result.Found)
-	}
-	return text
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/zone"
 	"github.com/stretchr/testify/require"
 )
@@ -14,15 +15,15 @@ import (
 // versions. Valid, and with a stale read at a random place, which must be rejected with a few
 // operations.
 func TestLongHistoriesAreDecided(t *testing.T) {
-	for name, of := range map[string]shape{
-		"puts and gets, no versions": {operations: 3000, clients: 64, hide: 1, plain: true},
-		"versions":                   {operations: 1000, clients: 8, lossy: 0.01, deleteVersions: true},
-		"no versions of deletes":     {operations: 1000, clients: 4},
-		"places of deletes":          {operations: 3000, clients: 64, places: true},
+	for name, of := range map[string]checkertest.Shape{
+		"puts and gets, no versions": {Operations: 3000, Clients: 64, Hide: 1, Plain: true},
+		"versions":                   {Operations: 1000, Clients: 8, Lossy: 0.01, DeleteVersions: true},
+		"no versions of deletes":     {Operations: 1000, Clients: 4},
+		"places of deletes":          {Operations: 3000, Clients: 64, Places: true},
 	} {
 		for seed := range uint64(10) {
 			rng := rand.New(rand.NewPCG(seed, 7))
-			h := simulate(rng, of)
+			h := checkertest.Simulate(rng, of)
 			j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 			require.Equal(t, zone.Accept, j.Answer, "%s, seed %d: %s %v", name, seed, j.Reason, j.Set)
 			if !stale(rng, h) {
@@ -62,17 +63,17 @@ func stale(rng *rand.Rand, h *history.History) bool {
 // response that only a search can find, which must be decided with a small set.
 func TestUnknownOutcomesOfManyClientsAreDecided(t *testing.T) {
 	rejected := 0
-	for name, of := range map[string]shape{
-		"all versions":           {deleteVersions: true},
+	for name, of := range map[string]checkertest.Shape{
+		"all versions":           {DeleteVersions: true},
 		"no versions of deletes": {},
-		"places of deletes":      {places: true},
-		"no versions":            {hide: 1, unversioned: true},
+		"places of deletes":      {Places: true},
+		"no versions":            {Hide: 1, Unversioned: true},
 	} {
 		for clients, lossy := range map[int]float64{4: 0.01, 16: 0.01, 64: 0.05} {
-			of.operations, of.clients, of.lossy = 3000, clients, lossy
+			of.Operations, of.Clients, of.Lossy = 3000, clients, lossy
 			for seed := range uint64(4) {
 				rng := rand.New(rand.NewPCG(seed, 2))
-				h := simulate(rng, of)
+				h := checkertest.Simulate(rng, of)
 				j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 				require.Equal(t, zone.Accept, j.Answer, "%s, %+v, seed %d: %s", name, of, seed, j.Reason)
 				loseValue(rng, h)

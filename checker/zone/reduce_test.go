@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
 	"github.com/stretchr/testify/require"
@@ -18,11 +19,11 @@ func TestForgettingResponsesContradictsNothing(t *testing.T) {
 	for seed := range histories(t) / 4 {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		of := drawShape(rng)
-		of.operations *= 2
-		h := simulate(rng, of)
+		of.Operations *= 2
+		h := checkertest.Simulate(rng, of)
 		share := rng.Float64()
 		j := zone.CheckWithout(pointers(h), func(int) bool { return rng.Float64() < share })
-		require.NotEqual(t, zone.Reject, j.Answer, "seed %d: %s %v\n%s", seed, j.Rule, j.Set, listing{h})
+		require.NotEqual(t, zone.Reject, j.Answer, "seed %d: %s %v\n%s", seed, j.Rule, j.Set, checkertest.Listing(h))
 		if j.Answer == zone.Accept {
 			accepted++
 		}
@@ -50,12 +51,12 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 			part.Operations = append(part.Operations, h.Operations[at])
 		}
 		res := linear.Check(part, linear.Options{PorcupineOnly: true})
-		require.Len(t, res.Findings, 1, "seed %d: %v\n%s", seed, j.Set, listing{h})
+		require.Len(t, res.Findings, 1, "seed %d: %v\n%s", seed, j.Set, checkertest.Listing(h))
 		matter := zone.Kept(pointers(h))
 		for _, left := range matter {
 			require.Contains(t, j.Set, left)
 			less := zone.CheckWithout(pointers(h), func(i int) bool { return i != left && slices.Contains(matter, i) })
-			require.NotEqual(t, zone.Reject, less.Answer, "seed %d: %d of %v\n%s", seed, left, j.Set, listing{h})
+			require.NotEqual(t, zone.Reject, less.Answer, "seed %d: %d of %v\n%s", seed, left, j.Set, checkertest.Listing(h))
 		}
 	}
 	require.Positive(t, searched)
@@ -65,8 +66,8 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 // changed. The result may be invalid.
 func corruptedHistory(rng *rand.Rand) *history.History {
 	of := drawShape(rng)
-	of.operations, of.repeat = 4+rng.IntN(16), 0
-	h := simulate(rng, of)
+	of.Operations, of.Repeat = 4+rng.IntN(16), 0
+	h := checkertest.Simulate(rng, of)
 	corrupt(rng, h)
 	return h
 }
