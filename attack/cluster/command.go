@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/process"
 )
@@ -16,7 +15,7 @@ const maxOutput = 1 << 20
 // output, or the last MiB of it. The command reaches the nodes at their public addresses. The error
 // includes the last lines of both outputs.
 func (c *Cluster) Run(ctx context.Context, command string) (stdout string, err error) {
-	var out, diagnostics lastBytes
+	out, diagnostics := process.LastBytes{Max: maxOutput}, process.LastBytes{Max: maxOutput}
 	err = c.run(ctx, process.Command{Shell: command, Dir: c.cfg.WorkDir, Stdout: &out, Stderr: &diagnostics})
 	if err != nil {
 		err = commandError(command, err, process.LastLines(strings.TrimSpace(out.String())+"\n"+diagnostics.String()))
@@ -45,24 +44,4 @@ func commandError(command string, err error, output string) error {
 		output = "; its last output:\n" + output
 	}
 	return fmt.Errorf("the command `%s` failed: %w%s", string(shown), err, output)
-}
-
-// lastBytes keeps the last maxOutput bytes that were written to it.
-type lastBytes struct {
-	mu   sync.Mutex
-	data []byte
-}
-
-func (b *lastBytes) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.data = append(b.data, p...)
-	b.data = b.data[max(0, len(b.data)-maxOutput):]
-	return len(p), nil
-}
-
-func (b *lastBytes) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return string(b.data)
 }

@@ -41,7 +41,7 @@ func (c *Cluster) initialize(ctx context.Context, n *node) error {
 	n.releasePorts()
 	defer func() { _ = c.reclaimPorts(n) }() // The next start tries again, and reports a failure.
 	for _, command := range n.program.Init {
-		var output lastBytes
+		output := process.LastBytes{Max: maxOutput}
 		cmd := c.command(n, command)
 		cmd.Stdout = io.MultiWriter(n.log, &output)
 		cmd.Stderr = cmd.Stdout

@@ -21,7 +21,7 @@ type logFile struct {
 	file *os.File
 	size int
 	// recent is the end of the output, whether or not the file could be written.
-	recent lastBytes
+	recent process.LastBytes
 }
 
 func createLog(path string, limit int) (*logFile, error) {
@@ -29,7 +29,7 @@ func createLog(path string, limit int) (*logFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &logFile{path: path, limit: limit, file: file}, nil
+	return &logFile{path: path, limit: limit, file: file, recent: process.LastBytes{Max: maxOutput}}, nil
 }
 
 // Write drops what the file does not take. An error would close the node's pipe, and the node would

@@ -3,6 +3,7 @@ package process
 import (
 	"os"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -42,4 +43,27 @@ func LastLines(output string) string {
 		}
 		return r
 	}, strings.Join(lines[max(0, len(lines)-tailLines):], "\n"))
+}
+
+// LastBytes is a writer that keeps the end of a program's output. It is safe for concurrent use.
+type LastBytes struct {
+	// Max is the number of bytes to keep.
+	Max int
+
+	mu   sync.Mutex
+	data []byte
+}
+
+func (b *LastBytes) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.data = append(b.data, p[max(0, len(p)-b.Max):]...)
+	b.data = b.data[max(0, len(b.data)-b.Max):]
+	return len(p), nil
+}
+
+func (b *LastBytes) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return string(b.data)
 }

@@ -119,7 +119,7 @@ func (c *client) prepare(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if c.state == spent || c.state == serving && c.program.exited() {
+	if c.state == spent || c.state == serving && c.program.group.Ended() {
 		_ = c.program.kill()
 		err = c.start()
 	}
@@ -215,7 +215,7 @@ func (c *client) Resume(ctx context.Context) error {
 
 // stillRunning reports whether err is an error that the end of the program does not explain.
 func (c *client) stillRunning(err error) bool {
-	return err != nil && !errors.Is(err, os.ErrProcessDone) && !c.program.exited()
+	return err != nil && !errors.Is(err, os.ErrProcessDone) && !c.program.group.Ended()
 }
 
 func (c *client) Close() error {

@@ -59,7 +59,7 @@ func spawn(command string, env driver.Env) (*program, error) {
 	}
 	defer outWrite.Close()
 	p := &program{
-		stdin: inWrite, stdout: outRead, stderr: &tail{log: env.Log},
+		stdin: inWrite, stdout: outRead, stderr: &tail{log: env.Log, last: process.LastBytes{Max: tailSize}},
 		requests: make(chan []byte, 1), lines: make(chan output), killed: make(chan struct{}),
 	}
 	p.group, err = process.Spawn(process.Command{Shell: command, Dir: env.Dir, Stdin: inRead, Stdout: outWrite, Stderr: p.stderr})
@@ -112,15 +112,6 @@ func (p *program) kill() error {
 	})
 	p.workers.Wait()
 	return err
-}
-
-func (p *program) exited() bool {
-	select {
-	case <-p.group.Done():
-		return true
-	default:
-		return false
-	}
 }
 
 // send queues a request. The previous request must have been answered.
@@ -179,23 +170,16 @@ func (p *program) receive(ctx context.Context) (json.RawMessage, error) {
 // tail passes standard error on to a log, and keeps its end.
 type tail struct {
 	log  io.Writer
-	mu   sync.Mutex
-	last []byte
+	last process.LastBytes
 }
 
 func (t *tail) Write(b []byte) (int, error) {
 	if t.log != nil {
 		_, _ = t.log.Write(b) // A full disk must not break the program's pipe.
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.last = append(t.last, b[max(0, len(b)-tailSize):]...)
-	t.last = t.last[max(0, len(t.last)-tailSize):]
-	return len(b), nil
+	return t.last.Write(b)
 }
 
 func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return strings.TrimSpace(strings.ToValidUTF8(string(t.last), "?"))
+	return strings.TrimSpace(strings.ToValidUTF8(t.last.String(), "?"))
 }
