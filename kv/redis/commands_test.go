@@ -113,13 +113,7 @@ func TestKeyspaceCommandsFailInAnOutage(t *testing.T) {
 }
 
 func roundTrip(t *testing.T, conn net.Conn, in *bufio.Reader, command string) string {
-	words := strings.Fields(command)
-	b := resp.AppendArray(nil, len(words))
-	for _, w := range words {
-		b = resp.AppendBulk(b, w)
-	}
-	_, err := conn.Write(b)
-	require.NoError(t, err)
+	sendCommand(t, conn, strings.Fields(command))
 	got, err := resp.ReadReply(in)
 	require.NoError(t, err)
 	if failed, ok := got.(resp.Error); ok {

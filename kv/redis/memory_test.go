@@ -19,8 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
-// ask sends a command and returns its reply.
-func ask(t *testing.T, conn net.Conn, words ...string) string {
+func sendCommand(t *testing.T, conn net.Conn, words []string) {
 	t.Helper()
 	b := resp.AppendArray(nil, len(words))
 	for _, w := range words {
@@ -28,6 +27,12 @@ func ask(t *testing.T, conn net.Conn, words ...string) string {
 	}
 	_, err := conn.Write(b)
 	require.NoError(t, err)
+}
+
+// ask sends a command and returns its reply.
+func ask(t *testing.T, conn net.Conn, words ...string) string {
+	t.Helper()
+	sendCommand(t, conn, words)
 	reply, err := resp.ReadReply(bufio.NewReader(conn))
 	require.NoError(t, err)
 	return fmt.Sprintf("%.100s", reply)

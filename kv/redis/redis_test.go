@@ -16,7 +16,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
@@ -137,13 +136,7 @@ func TestCommandsGiveTheirMemoryBack(t *testing.T) {
 	} {
 		conn := connect(t, s)
 		for line := range strings.SplitSeq(session, ", ") {
-			words := strings.Fields(line)
-			b := resp.AppendArray(nil, len(words))
-			for _, w := range words {
-				b = resp.AppendBulk(b, w)
-			}
-			_, err := conn.Write(b)
-			require.NoError(t, err)
+			sendCommand(t, conn, strings.Fields(line))
 		}
 		_, err := conn.Write([]byte("QUIT\r\n"))
 		require.NoError(t, err)

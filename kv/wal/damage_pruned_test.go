@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"slices"
 	"testing"
 
@@ -53,12 +54,7 @@ func newPrunedSpecimen(t testing.TB) (s *specimen, deleted map[string][]byte) {
 }
 
 func (s *specimen) paths() []string {
-	var out []string
-	for path := range s.files {
-		out = append(out, path)
-	}
-	slices.Sort(out)
-	return out
+	return slices.Sorted(maps.Keys(s.files))
 }
 
 // Goal: no flipped bit of a pruned log, in checkpoint, floor, batch, header or zeros, makes it

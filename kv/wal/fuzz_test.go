@@ -42,50 +42,9 @@ func FuzzRecoverArbitraryBytes(f *testing.F) {
 	})
 }
 
-// Goal: a damaged log is found damaged, or yields the state after one of its
-// commits; never anything else (WAL-2, WAL-5).
-// Method: change bytes of, and cut, one segment of a log of three. Segments but the
-// last are followed by others: damage to their frames must never pass.
-func FuzzDamagedLogYieldsAPrefix(f *testing.F) {
-	s := newSpecimen(f, 30, 1500, false)
-	require.Len(f, s.files, 3)
-	f.Add(uint8(0), uint16(100), []byte{1})
-	f.Add(uint8(1), uint16(64), make([]byte, 200))
-	f.Add(uint8(2), uint16(64), []byte{0, 0, 0, 0, 0, 0, 0, 9})
-	f.Fuzz(func(t *testing.T, segment uint8, offset uint16, change []byte) {
-		path := s.fs.PathJoin(s.options.Dir, segmentName(uint64(segment%3)+1))
-		data := slices.Clone(s.files[path])
-		if len(change) == 0 {
-			data = data[:min(int(offset), len(data))]
-		}
-		for i, b := range change {
-			if at := int(offset) + i; at < len(data) {
-				data[at] ^= b
-			}
-		}
-		o := s.damaged(t, path, data)
-		l, r, err := Open(o)
-		if err != nil {
-			require.True(t, isVerdict(err), "%v", err)
-			return
-		}
-		i := which(s.models, r)
-		require.GreaterOrEqual(t, i, 0, "a state that never was: %+v", r.Groups)
-		if segment%3 < 2 {
-			require.Len(t, s.models, i+1, "damage in the middle made the log forget")
-		}
-		s.models[i].check(t, l, r)
-	})
-}
-
-// Goal: the same of a pruned log, whose checkpoints stand for what is deleted (WAL-9).
-// Method: change bytes of, and cut, one of its segments.
-func FuzzDamagedPrunedLog(f *testing.F) {
-	s, _ := newPrunedSpecimen(f)
+// fuzzDamage changes bytes of one segment, or cuts it if there are no changes, and opens the log.
+func fuzzDamage(f *testing.F, s *specimen) {
 	paths := s.paths()
-	f.Add(uint8(0), uint16(70), []byte{1})
-	f.Add(uint8(1), uint16(64), make([]byte, 200))
-	f.Add(uint8(2), uint16(300), []byte{0, 0, 9})
 	f.Fuzz(func(t *testing.T, segment uint8, offset uint16, change []byte) {
 		n := int(segment) % len(paths)
 		data := slices.Clone(s.files[paths[n]])
@@ -109,6 +68,29 @@ func FuzzDamagedPrunedLog(f *testing.F) {
 		}
 		s.models[i].check(t, l, r)
 	})
+}
+
+// Goal: a damaged log is found damaged, or yields the state after one of its
+// commits; never anything else (WAL-2, WAL-5).
+// Method: change bytes of, and cut, one segment of a log of three. Segments but the
+// last are followed by others: damage to their frames must never pass.
+func FuzzDamagedLogYieldsAPrefix(f *testing.F) {
+	s := newSpecimen(f, 30, 1500, false)
+	require.Len(f, s.files, 3)
+	f.Add(uint8(0), uint16(100), []byte{1})
+	f.Add(uint8(1), uint16(64), make([]byte, 200))
+	f.Add(uint8(2), uint16(64), []byte{0, 0, 0, 0, 0, 0, 0, 9})
+	fuzzDamage(f, s)
+}
+
+// Goal: the same of a pruned log, whose checkpoints stand for what is deleted (WAL-9).
+// Method: change bytes of, and cut, one of its segments.
+func FuzzDamagedPrunedLog(f *testing.F) {
+	s, _ := newPrunedSpecimen(f)
+	f.Add(uint8(0), uint16(70), []byte{1})
+	f.Add(uint8(1), uint16(64), make([]byte, 200))
+	f.Add(uint8(2), uint16(300), []byte{0, 0, 9})
+	fuzzDamage(f, s)
 }
 
 // Goal: no bytes make the decoder of checkpoints panic, and what it accepts has one encoding.
