@@ -9,7 +9,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -21,7 +20,7 @@ const deleteStep = 1024
 // Delete deletes any number of keys, not atomically. A key that is named twice counts once. It
 // returns the results of the keys that are now absent, in order. The error describes the other
 // keys (CLI-4). After a step with a failure, the remaining keys are not tried.
-func Delete(ctx context.Context, cl *client.Client, conn *connect.Options, keys []string) ([]render.DeleteJSON, error) {
+func Delete(ctx context.Context, cl *client.Client, conn *connect.Options, keys []string) ([]DeleteJSON, error) {
 	var items []client.Item
 	seen := map[string]bool{}
 	for _, key := range keys {
@@ -30,13 +29,13 @@ func Delete(ctx context.Context, cl *client.Client, conn *connect.Options, keys 
 		}
 		seen[key] = true
 	}
-	done := []render.DeleteJSON{}
+	done := []DeleteJSON{}
 	for step := range slices.Chunk(items, deleteStep) {
 		results, err := cl.MultiPut(ctx, step)
 		var failed []string
 		for i, r := range results {
 			if r.Err == nil {
-				done = append(done, render.DeleteJSON{Key: step[i].Key, Found: r.Found})
+				done = append(done, DeleteJSON{Key: step[i].Key, Found: r.Found})
 			} else {
 				failed = append(failed, Failure(conn, step[i].Key, r.Err))
 			}

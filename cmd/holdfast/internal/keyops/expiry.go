@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -61,11 +60,23 @@ func (e Expiry) Append(batch []client.Item, it client.Item) []client.Item {
 }
 
 // Increment adds delta to the integer under a key.
-func Increment(ctx context.Context, cl *client.Client, conn *connect.Options, key []byte, delta int64, e Expiry) (render.IncrementJSON, error) {
+func Increment(ctx context.Context, cl *client.Client, conn *connect.Options, key []byte, delta int64, e Expiry) (IncrementJSON, error) {
 	res, err := cl.Batch(ctx, e.Append(nil, client.Item{Kind: client.KindIncrement, Key: key, Delta: delta}))
 	if err := outcome.BatchError(&res, err); err != nil {
-		return render.IncrementJSON{}, conn.ExplainWrite(err, "increment "+style.Bytes(key))
+		return IncrementJSON{}, conn.ExplainWrite(err, "increment "+style.Bytes(key))
 	}
 	sum, err := strconv.ParseInt(string(res.Items[0].Value), 10, 64)
-	return render.IncrementJSON{Key: key, Value: sum, Version: res.Items[0].Version}, err
+	return IncrementJSON{Key: key, Value: sum, Version: res.Items[0].Version}, err
+}
+
+// ParseDelta parses the optional DELTA argument of an increment, which defaults to 1.
+func ParseDelta(args []string) (int64, error) {
+	if len(args) == 0 {
+		return 1, nil
+	}
+	n, err := strconv.ParseInt(args[0], 10, 64)
+	if err != nil {
+		return 0, exit.Usagef("example: incr visits 5", "DELTA must be a 64-bit integer, got %q", args[0])
+	}
+	return n, nil
 }

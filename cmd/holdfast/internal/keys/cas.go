@@ -10,7 +10,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -78,13 +77,13 @@ func conditionalPut(c *cobra.Command, version uint64, value string, absent bool)
 
 func (s *commands) printSwap(key []byte, res *client.Result) error {
 	if !res.ConditionFailed {
-		return s.streams.Result(*s.format, fmt.Sprintf("OK (version %d)", res.Version), res.Version, render.Swap(key, res))
+		return s.streams.Result(*s.format, fmt.Sprintf("OK (version %d)", res.Version), res.Version, keyops.NewSwapJSON(key, res))
 	}
 	if *s.format == style.JSON {
-		if err := style.PrintJSON(s.streams.Out, render.Swap(key, res)); err != nil {
+		if err := style.PrintJSON(s.streams.Out, keyops.NewSwapJSON(key, res)); err != nil {
 			return err
 		}
 	}
-	return exit.With(exit.ConditionFailed, fmt.Errorf("condition not met: %s %s", style.Bytes(key), render.ActualState(&res.ItemResult)),
+	return exit.With(exit.ConditionFailed, fmt.Errorf("condition not met: %s %s", style.Bytes(key), keyops.ActualState(&res.ItemResult)),
 		"re-read the key and retry with its current version")
 }

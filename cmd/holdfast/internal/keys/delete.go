@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -69,7 +68,7 @@ func (s *commands) deleteCommand() *cobra.Command {
 			if err != nil {
 				return conn.ExplainWrite(err, "delete "+style.Bytes(key))
 			}
-			return s.printIfFound(key, e.Found, "Deleted", "erased", render.DeleteJSON{Key: key, Found: e.Found})
+			return s.printIfFound(key, e.Found, "Deleted", "erased", keyops.DeleteJSON{Key: key, Found: e.Found})
 		})
 	}
 	return c
@@ -77,7 +76,7 @@ func (s *commands) deleteCommand() *cobra.Command {
 
 // printDeletes prints the keys that were deleted. It returns failure if that is set, and otherwise
 // an error that names the keys that did not exist (CLI-4).
-func (s *commands) printDeletes(done []render.DeleteJSON, failure error) error {
+func (s *commands) printDeletes(done []keyops.DeleteJSON, failure error) error {
 	var missing [][]byte
 	for _, d := range done {
 		switch {
@@ -120,5 +119,5 @@ func (s *commands) deletePrefix(ctx context.Context, cl *client.Client, conn *co
 		}
 		return conn.ExplainWrite(err, "delete the keys that begin with "+style.Bytes(prefix))
 	}
-	return s.streams.Result(*s.format, text, n, render.DeletePrefixJSON{Prefix: prefix, Deleted: n})
+	return s.streams.Result(*s.format, text, n, keyops.DeletePrefixJSON{Prefix: prefix, Deleted: n})
 }

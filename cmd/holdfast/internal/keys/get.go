@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -81,7 +81,7 @@ func readOptions(stale, anyNode bool) ([]client.Option, error) {
 
 func (s *commands) printGet(key []byte, r *client.Result) (err error) {
 	if *s.format == style.JSON {
-		out := render.Get(key, &r.ItemResult)
+		out := keyops.NewGetJSON(key, &r.ItemResult)
 		out.LagMS = uint64(r.Lag.Milliseconds())
 		if err := style.PrintJSON(s.streams.Out, out); err != nil {
 			return err
@@ -112,7 +112,7 @@ func (s *commands) notFound(keys ...[]byte) error {
 // printGets prints the values that a MultiGet found. Its error names the keys that are missing or
 // could not be read (CLI-4).
 func (s *commands) printGets(conn *connect.Options, keys [][]byte, results []client.ItemResult, err error) error {
-	output := []render.GetJSON{}
+	output := []keyops.GetJSON{}
 	var missing, failed [][]byte
 	var why error
 	for i, r := range results {
@@ -123,9 +123,9 @@ func (s *commands) printGets(conn *connect.Options, keys [][]byte, results []cli
 		case !r.Found:
 			missing = append(missing, keys[i])
 		case *s.format == style.Text:
-			s.streams.Data("%s", render.Line(keys[i], r.Value, s.streams.OutTerminal))
+			s.streams.Data("%s", keyops.Line(keys[i], r.Value, s.streams.OutTerminal))
 		}
-		output = append(output, render.Get(keys[i], &r))
+		output = append(output, keyops.NewGetJSON(keys[i], &r))
 	}
 	if *s.format == style.JSON {
 		if err := style.PrintJSON(s.streams.Out, output); err != nil {

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -30,7 +29,7 @@ func (s *commands) incrCommand() *cobra.Command {
 		if err := checkKey(args[0]); err != nil {
 			return err
 		}
-		delta, err := shell.ParseDelta(args[1:])
+		delta, err := keyops.ParseDelta(args[1:])
 		if err != nil {
 			return err
 		}

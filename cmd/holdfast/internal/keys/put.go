@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -56,7 +55,7 @@ func (s *commands) putCommand() *cobra.Command {
 			if err != nil {
 				return conn.ExplainWrite(err, "put "+style.Bytes(p.Key))
 			}
-			return s.streams.Result(*s.format, fmt.Sprintf("OK (version %d)", w.Version), w.Version, render.PutJSON{Key: p.Key, Version: w.Version})
+			return s.streams.Result(*s.format, fmt.Sprintf("OK (version %d)", w.Version), w.Version, keyops.PutJSON{Key: p.Key, Version: w.Version})
 		})
 	}
 	return c
@@ -92,7 +91,7 @@ func (s *commands) pairs(args []string, literal bool, expiry keyops.Expiry) ([]c
 // printPuts prints the keys that a MultiPut stored. Its error names the other keys, each with its
 // outcome (CLI-4).
 func (s *commands) printPuts(conn *connect.Options, pairs []client.Item, results []client.ItemResult, err error) error {
-	stored := []render.PutJSON{}
+	stored := []keyops.PutJSON{}
 	var keys [][]byte
 	var failed []string
 	for i, r := range results {
@@ -102,7 +101,7 @@ func (s *commands) printPuts(conn *connect.Options, pairs []client.Item, results
 			failed = append(failed, keyops.Failure(conn, key, r.Err))
 			continue
 		}
-		stored = append(stored, render.PutJSON{Key: style.Blob(key), Version: r.Version})
+		stored = append(stored, keyops.PutJSON{Key: style.Blob(key), Version: r.Version})
 		if *s.format != style.JSON {
 			if err := s.streams.Result(*s.format, fmt.Sprintf("OK %s (version %d)", style.Line(key), r.Version), r.Version, nil); err != nil {
 				return err

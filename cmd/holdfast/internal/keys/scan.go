@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -186,15 +186,15 @@ func (l *pairList) print(text string) {
 
 func (l *pairList) add(p client.Pair) {
 	l.count++
-	var object any = render.Pair(&p)
+	var object any = keyops.NewPairJSON(&p)
 	switch {
 	case l.json && l.keysOnly:
-		object = render.KeyJSON{Key: p.Key, Version: p.Version}
+		object = keyops.KeyJSON{Key: p.Key, Version: p.Version}
 	case l.keysOnly:
-		l.print(strings.TrimSuffix(render.Line(p.Key, nil, l.terminal), "\t") + "\n")
+		l.print(strings.TrimSuffix(keyops.Line(p.Key, nil, l.terminal), "\t") + "\n")
 		return
 	case !l.json:
-		l.print(render.Line(p.Key, p.Value, l.terminal) + "\n")
+		l.print(keyops.Line(p.Key, p.Value, l.terminal) + "\n")
 		return
 	}
 	data, err := style.Marshal(object)

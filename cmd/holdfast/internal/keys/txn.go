@@ -14,7 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
@@ -62,7 +61,7 @@ func (s *commands) txnCommand() *cobra.Command {
 			if err := outcome.BatchError(&res, err); err != nil {
 				return conn.ExplainWrite(err, "execute the transaction")
 			}
-			return s.printTxn(render.NewTxn(items, &res))
+			return s.printTxn(keyops.NewTxn(items, &res))
 		})
 	}
 	return c
@@ -89,7 +88,7 @@ var operations = []struct {
 	}},
 	{[]string{"incr"}, "incr KEY [DELTA] " + shell.ExpiryUsage, 1, 2, func(it *client.Item, args []string) (err error) {
 		it.Kind = client.KindIncrement
-		it.Delta, err = shell.ParseDelta(args)
+		it.Delta, err = keyops.ParseDelta(args)
 		return err
 	}},
 	{[]string{"if"}, "if KEY = VALUE, if KEY version N, or if KEY absent", 2, 3, requirement},
@@ -164,7 +163,7 @@ func operation(name string, args []string, fallback keyops.Expiry) (it client.It
 		"unknown operation %.40q", name)
 }
 
-func (s *commands) printTxn(txn *render.Txn) error {
+func (s *commands) printTxn(txn *keyops.Txn) error {
 	if *s.format == style.JSON {
 		if err := style.PrintJSON(s.streams.Out, txn.JSON()); err != nil {
 			return err

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -83,7 +83,7 @@ func (s *commands) watch(ctx context.Context, cl *client.Client, spec client.Wat
 	defer cancel()
 	starting := time.AfterFunc(conn.Timeout, cancel)
 	defer starting.Stop()
-	printer := render.NewEventPrinter(s.streams, *s.format, spec)
+	printer := keyops.NewEventPrinter(s.streams, *s.format, spec)
 	for changes, err := range cl.Watch(watching, spec) {
 		starting.Stop()
 		switch {

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -35,7 +34,7 @@ func put(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "put "+style.Bytes([]byte(args[0])))
 	}
-	return s.Print(fmt.Sprintf("OK (version %d)", w.Version), render.PutJSON{Key: style.Blob(args[0]), Version: w.Version})
+	return s.Print(fmt.Sprintf("OK (version %d)", w.Version), keyops.PutJSON{Key: style.Blob(args[0]), Version: w.Version})
 }
 
 func get(ctx context.Context, s *Session, args []string) error {
@@ -51,7 +50,7 @@ func (s *Session) printGet(key string, r *client.ItemResult) error {
 	if r.Found {
 		text = "Value found: " + style.Bytes(r.Value)
 	}
-	return s.Print(text, render.Get([]byte(key), r))
+	return s.Print(text, keyops.NewGetJSON([]byte(key), r))
 }
 
 func remove(ctx context.Context, s *Session, args []string) error {
@@ -66,7 +65,7 @@ func remove(ctx context.Context, s *Session, args []string) error {
 	if e.Found {
 		text = "Deleted"
 	}
-	return s.Print(text, render.DeleteJSON{Key: style.Blob(args[0]), Found: e.Found})
+	return s.Print(text, keyops.DeleteJSON{Key: style.Blob(args[0]), Found: e.Found})
 }
 
 func removeMany(ctx context.Context, s *Session, keys []string) error {
@@ -96,13 +95,13 @@ func compareAndSet(ctx context.Context, s *Session, args []string) error {
 	}
 	text := fmt.Sprintf("OK (version %d)", res.Version)
 	if res.ConditionFailed {
-		text = "Not changed: the key " + render.ActualState(&res.ItemResult)
+		text = "Not changed: the key " + keyops.ActualState(&res.ItemResult)
 	}
-	return s.Print(text, render.Swap(op.Key, &res))
+	return s.Print(text, keyops.NewSwapJSON(op.Key, &res))
 }
 
 func increment(ctx context.Context, s *Session, args []string) error {
-	delta, err := ParseDelta(args[1:])
+	delta, err := keyops.ParseDelta(args[1:])
 	if err != nil {
 		return err
 	}
@@ -162,17 +161,17 @@ func plainScan(ctx context.Context, c *client.Client, spec client.ListSpec) (res
 }
 
 func (s *Session) printPairs(res *client.Result) error {
-	pairs, more := []render.PairJSON{}, res.More
+	pairs, more := []keyops.PairJSON{}, res.More
 	for _, p := range res.Pairs {
-		pairs = append(pairs, render.Pair(&p))
+		pairs = append(pairs, keyops.NewPairJSON(&p))
 		if s.Format != style.JSON {
-			s.Streams.Data("%s", render.Line(p.Key, p.Value, s.Streams.OutTerminal))
+			s.Streams.Data("%s", keyops.Line(p.Key, p.Value, s.Streams.OutTerminal))
 		}
 	}
 	switch {
 	case s.Format == style.JSON:
 		return s.Print("", struct {
-			Pairs []render.PairJSON `json:"pairs"`
+			Pairs []keyops.PairJSON `json:"pairs"`
 			More  bool              `json:"more"`
 		}{pairs, more})
 	case len(pairs) == 0:
@@ -192,7 +191,7 @@ func watch(ctx context.Context, s *Session, args []string) error {
 	}
 	spec := client.WatchSpec{Prefix: []byte(strings.Join(args, ""))}
 	keyops.NotePattern(s.Streams, string(spec.Prefix))
-	printer := render.NewEventPrinter(s.Streams, s.Format, spec)
+	printer := keyops.NewEventPrinter(s.Streams, s.Format, spec)
 	for changes, err := range s.Client.Watch(ctx, spec) {
 		if ctx.Err() != nil {
 			return nil

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -112,7 +111,7 @@ func txnRemove(_ context.Context, s *Session, args []string) error {
 }
 
 func txnIncrement(_ context.Context, s *Session, args []string) error {
-	delta, err := ParseDelta(args[1:])
+	delta, err := keyops.ParseDelta(args[1:])
 	if err != nil {
 		return err
 	}
@@ -144,7 +143,7 @@ func txnGet(ctx context.Context, s *Session, args []string) error {
 
 func rollback(_ context.Context, s *Session, _ []string) error {
 	s.txn = nil
-	return s.Print("Rolled back", render.TxnJSON{})
+	return s.Print("Rolled back", keyops.TxnJSON{})
 }
 
 // commit executes the transaction. The transaction is over afterwards, whatever the outcome.
@@ -160,13 +159,13 @@ func commit(ctx context.Context, s *Session, _ []string) error {
 		items = t.Gets(false)
 	}
 	if items == nil {
-		return s.Print("OK", render.TxnJSON{Applied: true})
+		return s.Print("OK", keyops.TxnJSON{Applied: true})
 	}
 	res, err := s.Client.Batch(ctx, items)
 	if err := outcome.BatchError(&res, err); err != nil {
 		return s.Cluster.ExplainWrite(err, "commit the transaction")
 	}
-	done := render.NewTxn(items, &res)
+	done := keyops.NewTxn(items, &res)
 	changed := !done.Applied
 	if reads {
 		changed, _ = t.Check(done.Results)

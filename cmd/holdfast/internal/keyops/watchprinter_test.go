@@ -1,4 +1,4 @@
-package render_test
+package keyops
 
 import (
 	"strings"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -26,7 +25,7 @@ func TestResetHidesNoDeletionInTextOutput(t *testing.T) {
 		notes int
 	}{{client.WatchSpec{State: true}, 2}, {client.WatchSpec{State: true, Token: []byte("t")}, 4}, {client.WatchSpec{}, 4}} {
 		var out, talk strings.Builder
-		p := render.NewEventPrinter(&style.Streams{Out: &out, Err: &talk}, style.Text, c.spec)
+		p := NewEventPrinter(&style.Streams{Out: &out, Err: &talk}, style.Text, c.spec)
 		for _, events := range [][]client.Event{state(1, "a", "b"), state(2, "c"), state(1, "b"), state(1, "b")} {
 			require.NoError(t, p.Print(events))
 		}

@@ -1,4 +1,4 @@
-package render
+package keyops
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ func (t *Txn) JSON() TxnJSON {
 	if !t.Applied {
 		if unmet, certain := t.unmet(); certain {
 			for _, i := range unmet {
-				j.Unmet = append(j.Unmet, Get(t.Items[i].Key, &t.Results[i]))
+				j.Unmet = append(j.Unmet, NewGetJSON(t.Items[i].Key, &t.Results[i]))
 			}
 		}
 		return j
@@ -49,7 +49,7 @@ func (t *Txn) JSON() TxnJSON {
 		case client.KindPut, client.KindCASVersion, client.KindPutIfAbsent:
 			j.Results = append(j.Results, PutJSON{Key: it.Key, Version: r.Version})
 		case client.KindGet:
-			j.Results = append(j.Results, Get(it.Key, r))
+			j.Results = append(j.Results, NewGetJSON(it.Key, r))
 		case client.KindDelete:
 			j.Results = append(j.Results, DeleteJSON{Key: it.Key, Found: r.Found})
 		case client.KindIncrement:

@@ -1,4 +1,4 @@
-package render
+package keyops
 
 import (
 	"fmt"
@@ -48,8 +48,8 @@ type GetJSON struct {
 	LagMS   uint64      `json:"lag_ms,omitempty"`
 }
 
-// Get returns the JSON output for a key that was read.
-func Get(key []byte, r *client.ItemResult) GetJSON {
+// NewGetJSON returns the JSON output for a key that was read.
+func NewGetJSON(key []byte, r *client.ItemResult) GetJSON {
 	j := GetJSON{Key: key, Found: r.Found}
 	if r.Found {
 		value := style.Blob(r.Value)
@@ -67,8 +67,8 @@ type SwapJSON struct {
 	Value   *style.Blob `json:"actual_value,omitempty"`
 }
 
-// Swap returns the JSON output of a compare-and-set.
-func Swap(key []byte, r *client.Result) SwapJSON {
+// NewSwapJSON returns the JSON output of a compare-and-set.
+func NewSwapJSON(key []byte, r *client.Result) SwapJSON {
 	j := SwapJSON{Key: key, Swapped: !r.ConditionFailed, Version: r.Version}
 	if r.ConditionFailed && r.Found {
 		value := style.Blob(r.Value)
@@ -92,8 +92,8 @@ type PairJSON struct {
 	Version uint64     `json:"version"`
 }
 
-// Pair returns the JSON output for a key that a scan found.
-func Pair(p *client.Pair) PairJSON {
+// NewPairJSON returns the JSON output for a key that a scan found.
+func NewPairJSON(p *client.Pair) PairJSON {
 	return PairJSON{Key: p.Key, Value: p.Value, Version: p.Version}
 }
 
