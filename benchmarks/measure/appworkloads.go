@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 const (
@@ -210,7 +212,7 @@ func expiry(ctx context.Context, r *appRun) (map[string]float64, error) {
 		if err := r.client.PutWithTTL(ctx, key, expiryTTL); err != nil {
 			return nil, err
 		}
-		pause(ctx, expiryGap)
+		sleep.For(ctx, expiryGap)
 	}
 	var late []time.Duration
 	for written := map[string]bool{}; len(late) < expiring; {

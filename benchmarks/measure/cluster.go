@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
@@ -143,10 +144,8 @@ func (c *cluster) retry(ctx context.Context, attempt func(context.Context) error
 				return ended
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return errors.Join(ctx.Err(), err)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
@@ -192,7 +191,7 @@ func (c *cluster) fill(ctx context.Context, clients []Client, from, to int) erro
 func (c *cluster) rest(ctx context.Context) error {
 	for begin := time.Now(); time.Since(begin) < restLimit && ctx.Err() == nil; {
 		before := readUsage(c.running, c.dir)
-		pause(ctx, 300*time.Millisecond)
+		sleep.For(ctx, 300*time.Millisecond)
 		after := readUsage(c.running, c.dir)
 		if after.serverCPU-before.serverCPU < 0.1*after.at.Sub(before.at).Seconds() {
 			break

@@ -4,6 +4,8 @@ import (
 	"context"
 	"runtime"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // compare measures puts and gets, or puts and transactions, with each number of clients. For Redis
@@ -52,7 +54,7 @@ func (c *cluster) figures(ctx context.Context, atOnce int, d time.Duration, loop
 	var begin, end usage
 	latencies, err := loop(func() {
 		begin = readUsage(c.running, c.dir)
-		pause(ctx, d)
+		sleep.For(ctx, d)
 		end = readUsage(c.running, c.dir)
 	})
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // probeEvery is the precision with which writable detects that a shard has recovered.
@@ -23,7 +25,7 @@ func failover(ctx context.Context, c *cluster, _ Options, report func(Result)) e
 	if err := c.writable(ctx, client); err != nil { // then the client knows who leads
 		return err
 	}
-	pause(ctx, time.Second+time.Duration(rand.IntN(200))*time.Millisecond) // at any time between heartbeats
+	sleep.For(ctx, time.Second+time.Duration(rand.IntN(200))*time.Millisecond) // at any time between heartbeats
 	// The leaders of a new cluster may have changed meanwhile.
 	if c.shards, err = client.Shards(ctx); err != nil {
 		return err

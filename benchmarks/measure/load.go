@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 const (
@@ -35,14 +37,6 @@ func each(ctx context.Context, clients []Client, n int, do func(ctx context.Cont
 	}
 	all.Wait()
 	return context.Cause(ctx)
-}
-
-// pause sleeps, and returns early if ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // fill writes the keys with the numbers from to to-1.
@@ -198,7 +192,7 @@ func closedLoop(ctx context.Context, clients []Client, n int, warmUp time.Durati
 			return nil
 		})
 	}()
-	pause(ctx, warmUp)
+	sleep.For(ctx, warmUp)
 	phase.Store(measuring)
 	measured()
 	phase.Store(done)

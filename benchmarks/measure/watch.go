@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 const (
@@ -60,7 +62,7 @@ func watch(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 	if err := w.timeEvents(ctx, clients[1][0], values); err != nil {
 		return err
 	}
-	pause(ctx, watchAge)
+	sleep.For(ctx, watchAge)
 	kinds := []struct {
 		cluster *cluster
 		from    int
@@ -149,7 +151,7 @@ func (c *cluster) beginWatches(ctx context.Context, keys int) (*watches, error) 
 func (w *watches) timeEvents(ctx context.Context, client Client, values map[string]float64) error {
 	took := map[string][]time.Duration{}
 	for range atRest {
-		pause(ctx, restFor)
+		sleep.For(ctx, restFor)
 		select {
 		case <-w.first: // of an earlier put
 		default:

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -157,10 +158,6 @@ func (p *pace) spend(ctx context.Context, n int, took time.Duration) error {
 		wait = time.Until(p.free)
 		p.mu.Unlock()
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(wait):
-		return nil
-	}
+	sleep.For(ctx, wait)
+	return ctx.Err()
 }

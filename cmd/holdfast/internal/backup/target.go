@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
@@ -41,18 +42,9 @@ func (o *connection) survey(ctx context.Context) (*targetStatus, error) {
 				return nil, err
 			}
 		}
-		if err := pause(ctx); err != nil {
-			return nil, err
+		if !sleep.For(ctx, retryPause) {
+			return nil, errInterrupted
 		}
-	}
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return errInterrupted
-	case <-time.After(retryPause):
-		return nil
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -53,8 +54,8 @@ func (o *connection) exportUsers(ctx context.Context, addresses []string) (*back
 			return nil, exit.With(exit.NotApplied, fmt.Errorf("cannot read the users: %s: %s", addresses[0], connect.Cause(errs[0])),
 				"safe to retry; "+outcome.ReachableHint)
 		}
-		if err := pause(ctx); err != nil {
-			return nil, err
+		if !sleep.For(ctx, retryPause) {
+			return nil, errInterrupted
 		}
 	}
 }

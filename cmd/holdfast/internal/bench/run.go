@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -140,23 +141,7 @@ func (r *Run) due(ctx context.Context) (time.Time, bool) {
 			r.missed.Add(1)
 			continue
 		}
-		return at, sleepUntil(ctx, at)
-	}
-}
-
-// sleepUntil reports whether the time came before ctx ended.
-func sleepUntil(ctx context.Context, at time.Time) bool {
-	wait := time.Until(at)
-	if wait <= 0 {
-		return true
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
+		return at, sleep.Until(ctx, at)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -147,10 +148,8 @@ func (m *Mover) await(ctx context.Context, what string, done func(context.Contex
 			last = seen.text
 			m.Say(seen.news, seen.text)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, m.interval()) {
 			return exit.With(exit.Unknown, fmt.Errorf("%s before it was confirmed: %s; %s", ended(ctx), what, last), continues)
-		case <-time.After(m.interval()):
 		}
 		if stalled.over() {
 			return exit.With(exit.Unknown, fmt.Errorf("cannot %s at the moment: no progress for %v; %s", what, m.StallTimeout, last), continues)

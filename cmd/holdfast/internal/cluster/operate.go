@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -119,10 +120,8 @@ func (o *operator) run(ctx context.Context, what string, ask call) (reply, error
 			o.reported = true
 			o.progress(reply{message: fmt.Sprintf("waiting for the leader (last response: %v)", o.last)})
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, o.pause) {
 			return reply{}, o.outOfTime(ctx, what)
-		case <-time.After(o.pause):
 		}
 	}
 }

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 func (s showCommands) rebalance() *cobra.Command {
@@ -78,10 +78,8 @@ func (s showCommands) watch(ctx context.Context) error {
 			l.End()
 			return stuck(fmt.Sprintf(" (no progress for %v)", s.wait), problems)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, m.interval()) {
 			return nil
-		case <-time.After(m.interval()):
 		}
 	}
 }

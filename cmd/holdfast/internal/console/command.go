@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // DefaultListen is the address of the page, unless it is in use.
@@ -79,9 +80,7 @@ func record(ctx context.Context, busy chan struct{}, recent Ask[cluster.Recent])
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(recordInterval):
-		case <-ctx.Done():
+		if !sleep.For(ctx, recordInterval) {
 			return
 		}
 	}

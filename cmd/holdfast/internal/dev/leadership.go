@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -22,18 +23,12 @@ func (c *Cluster) HandOver(ctx context.Context, from, to env.NodeID) (*kvpb.Tran
 
 // AwaitLeader waits until all groups have leaders. It returns false if ctx ends first.
 func (c *Cluster) AwaitLeader(ctx context.Context) bool {
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for {
-		if c.led(ctx) {
-			return true
-		}
-		select {
-		case <-ctx.Done():
+	for !c.led(ctx) {
+		if !sleep.For(ctx, 10*time.Millisecond) {
 			return false
-		case <-ticker.C:
 		}
 	}
+	return true
 }
 
 // led reports whether each group has a leader that is running.

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -95,11 +96,9 @@ func awaitJoined(ctx context.Context, m *cluster.Mover, id env.NodeID) error {
 		if err == nil && slices.ContainsFunc(p.Nodes, func(n cluster.PlacedNode) bool { return n.Node == uint64(id) }) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 100*time.Millisecond) {
 			return exit.With(exit.Unknown, fmt.Errorf("node %d is running, but has not joined the cluster yet", id),
 				"a majority of the metadata group must be up and connected (NODES); JOIN waits again")
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -87,9 +87,7 @@ func (c *cluster) do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, er
 		default:
 			why = resp.Message
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			if req.Kind == kvpb.RequestKind_WRITE {
 				return nil, exit.With(exit.Unknown, fmt.Errorf("revoke leases: %s", why), "repeat the command, which is safe")
 			}

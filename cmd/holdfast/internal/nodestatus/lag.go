@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -77,10 +78,8 @@ func FindLagging(ctx context.Context, reports []Report) []Lagging {
 	all := lagging(reports, committed)
 	until := time.Now().Add(catchUpTime)
 	for time.Now().Before(until) && slices.ContainsFunc(all, func(l Lagging) bool { return !l.Silent }) {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, catchUpPoll) {
 			return all
-		case <-time.After(catchUpPoll):
 		}
 		again := Query(ctx, responding(reports))
 		if ctx.Err() != nil {

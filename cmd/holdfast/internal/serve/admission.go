@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -28,10 +29,8 @@ func watchStatus(ctx context.Context, s statusOf, m *manager, log *slog.Logger) 
 			}
 			m.notify(doing(st))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, statusInterval) {
 			return
-		case <-time.After(statusInterval):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -63,10 +64,8 @@ func (o *options) askCluster(ctx context.Context, cfg *server.Config) error {
 			said = time.Now()
 			cfg.Logger.Warn("waiting for the nodes in --peers to form a cluster", "reason", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			return err
-		case <-time.After(retryPause):
 		}
 	}
 }

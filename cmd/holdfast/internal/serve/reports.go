@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -75,10 +76,7 @@ func askMembers(ctx context.Context, addresses []string) ([]nodeReport, error) {
 		if time.Since(begin) >= askTimeout || ctx.Err() != nil {
 			return nil, fmt.Errorf("the node at %s is reachable, but does not report what it knows of this one: %w", reports[i].endpoint, reports[i].incomplete)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(askPause):
-		}
+		sleep.For(ctx, askPause)
 	}
 }
 
