@@ -67,11 +67,8 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 		}
 		return exit.Ended(res.Verdict.Outcome)
 	}
-	paint := t.streams.OutPaint().Bad
-	if res.Verdict.Outcome == verdict.Pass {
-		paint = t.streams.OutPaint().Good
-	}
-	t.streams.Data("\n%s  (seed %d, %v; operations: %s)", paint(strings.ToUpper(res.Headline())), res.Seed,
+	headline := t.streams.OutPaint().Judged(res.Verdict.Outcome == verdict.Pass, strings.ToUpper(res.Headline()))
+	t.streams.Data("\n%s  (seed %d, %v; operations: %s)", headline, res.Seed,
 		res.Took.Round(time.Second/10), operations(res.OK, res.Failed, res.Unknown))
 	for _, paragraph := range append(res.Details(), res.Summary) {
 		if paragraph != "" {

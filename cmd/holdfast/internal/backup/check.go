@@ -58,11 +58,8 @@ func (s *commands) check(ctx context.Context, place string) error {
 			return err
 		}
 	} else {
-		paint := s.streams.OutPaint().Bad
-		if v.Outcome == verdict.Pass {
-			paint = s.streams.OutPaint().Good
-		}
-		s.streams.Data("%s: %s", paint(exit.Outcome(v.Outcome)), found.summary())
+		outcome := s.streams.OutPaint().Judged(v.Outcome == verdict.Pass, exit.Outcome(v.Outcome))
+		s.streams.Data("%s: %s", outcome, found.summary())
 		for _, reason := range v.Reasons {
 			s.streams.Data("  %s", reason)
 		}
@@ -177,7 +174,7 @@ func (x *inspection) restorable(f *backup.File) ([]*backup.File, error) {
 
 func (x *inspection) summary() string {
 	return fmt.Sprintf("%s: %s, %s, %s", x.dir.Path, plural.Of(len(x.dir.Files), "backup"),
-		countKeys(x.keys), style.Size(x.bytes))
+		style.CountOf(x.keys, "key"), style.Size(x.bytes))
 }
 
 // notes lists findings that are not damage, but that matter for a restore.

@@ -342,15 +342,9 @@ func (s *commands) report(w *written, place string) error {
 			s.streams.Talk("warning: the backup lacks %s, which the version of the nodes does not report: upgrade all nodes", what)
 		}
 	}
-	switch {
-	case slices.Contains(stdoutNames, place):
+	if slices.Contains(stdoutNames, place) {
 		s.streams.Talk("%s", w.text())
-	case *s.format == style.JSON:
-		return style.PrintJSON(s.streams.Out, w)
-	case *s.format == style.Raw:
-		s.streams.Data("%s", w.File)
-	default:
-		s.streams.Data("%s: %s", w.File, w.text())
+		return nil
 	}
-	return nil
+	return s.streams.Result(*s.format, w.File+": "+w.text(), w.File, w)
 }

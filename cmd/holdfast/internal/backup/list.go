@@ -114,7 +114,7 @@ func describeSeries(s backup.Series) string {
 	f, full := s.Newest(), ""
 	for _, x := range s {
 		if x.Header.Full() {
-			full = "; the last full backup has " + countKeys(x.Totals.Keys)
+			full = "; the last full backup has " + style.CountOf(x.Totals.Keys, "key")
 		}
 	}
 	return fmt.Sprintf("%s: %s, the newest is %s%s", clusterLabel(f.Header), plural.Of(len(s), "backup"), f.Name(), full)
@@ -128,14 +128,7 @@ func clusterLabel(h *backup.Header) string {
 func (w *written) text() string {
 	at, size := w.Time.Format(time.RFC3339), style.Size(w.Bytes)
 	if w.Full {
-		return fmt.Sprintf("full backup of %s: %s, %s", at, countKeys(w.Keys), size)
+		return fmt.Sprintf("full backup of %s: %s, %s", at, style.CountOf(w.Keys, "key"), size)
 	}
-	return fmt.Sprintf("incremental backup of %s: %s written, %s deleted, %s", at, countKeys(w.Keys), style.Count(int64(w.Deleted)), size)
-}
-
-func countKeys(n uint64) string {
-	if n == 1 {
-		return "1 key"
-	}
-	return style.Count(int64(n)) + " keys"
+	return fmt.Sprintf("incremental backup of %s: %s written, %s deleted, %s", at, style.CountOf(w.Keys, "key"), style.Count(int64(w.Deleted)), size)
 }

@@ -124,11 +124,11 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 	case r.result.Before:
 		s.streams.Data("the cluster already has this backup: nothing was changed")
 	case r.result.Updated:
-		s.streams.Data("updated %s", countKeys(uint64(r.result.Keys)))
+		s.streams.Data("updated %s", style.CountOf(r.result.Keys, "key"))
 	case r.result.Users > 0:
-		s.streams.Data("restored %s and %s", countKeys(uint64(r.result.Keys)), plural.Of(r.result.Users, "user"))
+		s.streams.Data("restored %s and %s", style.CountOf(r.result.Keys, "key"), plural.Of(r.result.Users, "user"))
 	default:
-		s.streams.Data("restored %s", countKeys(uint64(r.result.Keys)))
+		s.streams.Data("restored %s", style.CountOf(r.result.Keys, "key"))
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (r *restoration) write(ctx context.Context) error {
 		return err
 	}
 	h := r.from.header()
-	r.streams.Talk("restoring %s, %s, of %s", countKeys(uint64(found.keys)), style.Size(found.bytes), h.Time.Format(time.RFC3339))
+	r.streams.Talk("restoring %s, %s, of %s", style.CountOf(found.keys, "key"), style.Size(found.bytes), h.Time.Format(time.RFC3339))
 	to, err := r.client.Restore(ctx, uint64(h.ID), max(h.Newest(), 1))
 	if r.result.Before = errors.Is(err, client.ErrRestored); r.result.Before {
 		return nil
@@ -249,7 +249,7 @@ const upgradeHint = "upgrade its nodes, and run `holdfast cluster upgrade`"
 // prepare checks that the cluster can take the TTLs and users of the backup, before anything is
 // written. changed is as in userMerge.
 func (r *restoration) prepare(ctx context.Context, found contents, changed func(role, name string) bool) (*userPlan, error) {
-	switch expiring := countKeys(uint64(found.expiring)); {
+	switch expiring := style.CountOf(found.expiring, "key"); {
 	case !r.from.header().TTLs:
 		r.warn("this backup is from an older version and has no TTLs: keys that were to expire become permanent")
 	case found.expiring == 0:
@@ -288,7 +288,7 @@ func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) e
 				mu.Lock()
 				done += len(batch)
 				if time.Since(began) > time.Second {
-					live.Show("", fmt.Sprintf("restored %s of %s", style.Count(int64(done)), countKeys(uint64(total))))
+					live.Show("", fmt.Sprintf("restored %s of %s", style.Count(int64(done)), style.CountOf(total, "key")))
 				}
 				mu.Unlock()
 			}

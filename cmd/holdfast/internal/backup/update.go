@@ -224,7 +224,7 @@ func (u *updater) write(ctx context.Context, batch []backup.Entry) error {
 	}
 	u.compared += len(batch)
 	if time.Since(u.began) > time.Second {
-		u.live.Show("", "compared "+countKeys(uint64(u.compared))+", updated "+style.Count(int64(u.keys)))
+		u.live.Show("", "compared "+style.CountOf(u.compared, "key")+", updated "+style.Count(int64(u.keys)))
 	}
 	return err
 }

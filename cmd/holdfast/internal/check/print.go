@@ -127,10 +127,7 @@ func (r *result) advice(o *historyOptions) (next []string) {
 
 // painted returns an outcome in its color.
 func painted(streams *style.Streams, o verdict.Outcome) string {
-	if o == verdict.Pass {
-		return streams.OutPaint().Good(exit.Outcome(o))
-	}
-	return streams.OutPaint().Bad(exit.Outcome(o))
+	return streams.OutPaint().Judged(o == verdict.Pass, exit.Outcome(o))
 }
 
 func printReasons(w io.Writer, reasons []string) {

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -96,9 +96,6 @@ func links(reportPath string, pictures []string) (list []string) {
 	return list
 }
 
-// plainWord matches an argument that a shell passes on unchanged.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // replayCommand returns the shell command that repeats a check.
 func replayCommand(path string, o *historyOptions) string {
 	if strings.HasPrefix(path, "-") {
@@ -106,9 +103,7 @@ func replayCommand(path string, o *historyOptions) string {
 	}
 	words := append([]string{"holdfast", "check", "history", path}, o.arguments()...)
 	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
+		words[i] = template.Quote(word)
 	}
 	return strings.Join(words, " ")
 }

@@ -80,9 +80,18 @@ func (a *App) build(extra []*cobra.Command) {
 		&cobra.Group{ID: groupTest, Title: "Benchmark, test and check:"},
 	)
 	page := dev.Console{Listen: console.DefaultListen, Serve: console.Serve}
-	a.add(groupRun, dev.Command(a.Streams, &a.format, page), serve.Command(a.Streams), a.statusCommand(), a.clusterCommand(),
-		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format), a.accessCommand(),
-		a.leaseCommand())
+	a.add(groupRun,
+		dev.Command(a.Streams, &a.format, page),
+		serve.Command(a.Streams),
+		a.statusCommand(),
+		a.suggesting(cluster.Command(a.Streams, &a.format, dev.DefaultEndpoints())),
+		console.Command(a.Streams, dev.DefaultEndpoints()),
+		a.suggesting(backup.Command(a.Streams, &a.format, dev.DefaultEndpoints())),
+		a.suggesting(recovercmd.Command(a.Streams)),
+		certs.Command(a.Streams, &a.format),
+		a.suggesting(cluster.AccessCommand(a.Streams, &a.format, dev.DefaultEndpoints())),
+		a.suggesting(leases.Command(a.Streams, &a.format, dev.DefaultEndpoints())),
+	)
 	a.add(groupUse, keys.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
 	a.add(groupUse, dump.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
 	a.add(groupUse, locks.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
@@ -129,32 +138,8 @@ func (a *App) add(group string, commands ...*cobra.Command) {
 	}
 }
 
-func (a *App) clusterCommand() *cobra.Command {
-	c := cluster.Command(a.Streams, &a.format, dev.DefaultEndpoints())
-	c.Args = a.unknownCommand
-	return c
-}
-
-func (a *App) accessCommand() *cobra.Command {
-	c := cluster.AccessCommand(a.Streams, &a.format, dev.DefaultEndpoints())
-	c.Args = a.unknownCommand
-	return c
-}
-
-func (a *App) leaseCommand() *cobra.Command {
-	c := leases.Command(a.Streams, &a.format, dev.DefaultEndpoints())
-	c.Args = a.unknownCommand
-	return c
-}
-
-func (a *App) recoverCommand() *cobra.Command {
-	c := recovercmd.Command(a.Streams)
-	c.Args = a.unknownCommand
-	return c
-}
-
-func (a *App) backupCommand() *cobra.Command {
-	c := backup.Command(a.Streams, &a.format, dev.DefaultEndpoints())
+// suggesting makes a command suggest the nearest subcommand for one that it does not have.
+func (a *App) suggesting(c *cobra.Command) *cobra.Command {
 	c.Args = a.unknownCommand
 	return c
 }

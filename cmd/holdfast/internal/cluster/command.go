@@ -148,11 +148,8 @@ func (s *commands) execute(ctx context.Context, what string, ask call) (reply, e
 
 // print prints the result of a command: the object with -o json, and otherwise the text.
 func (s *commands) print(object any, format string, args ...any) error {
-	if *s.format == style.JSON {
-		return style.PrintJSON(s.streams.Out, object)
-	}
-	s.streams.Data(format, args...)
-	return nil
+	text := fmt.Sprintf(format, args...)
+	return s.streams.Result(*s.format, text, text, object)
 }
 
 // done is the JSON output of a change.

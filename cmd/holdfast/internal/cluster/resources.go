@@ -64,7 +64,7 @@ func (o *Overview) addResources(p *Placement, reports []nodestatus.Report, now t
 	counts := usage.Newest(statuses)
 	for i := range p.Groups {
 		if c := counts[p.Groups[i].Group]; c != nil {
-			o.Groups[i].Contents = fmt.Sprintf("%s, %s", keyCount(c.Keys), style.Size(c.Bytes))
+			o.Groups[i].Contents = fmt.Sprintf("%s, %s", style.CountOf(c.Keys, "key"), style.Size(c.Bytes))
 		}
 	}
 	o.Totals = append(keyTotals(usage.Sum(statuses, int(p.Partitions)), int(p.Partitions)), diskTotals(statuses, len(o.Nodes))...)
@@ -100,13 +100,6 @@ func resourcesOf(s *kvpb.NodeStatus, now time.Time) Resources {
 		r.Certificate = Reading{expiryText(time.Unix(security.CertificateExpires, 0), now), certificateLevel(security, now)}
 	}
 	return r
-}
-
-func keyCount(n uint64) string {
-	if n == 1 {
-		return "1 key"
-	}
-	return style.Count(int64(n)) + " keys"
 }
 
 // keyTotals describes the keys of a cluster. Totals that lack partitions say so.
@@ -241,10 +234,7 @@ func groupNodes(statuses []*kvpb.NodeStatus, value func(*kvpb.NodeStatus) string
 		}
 	}
 	for _, v := range slices.Sorted(maps.Keys(nodes)) {
-		noun := "nodes"
-		if len(nodes[v]) == 1 {
-			noun = "node"
-		}
+		noun := plural.Form(len(nodes[v]), "node", "nodes")
 		parts = append(parts, fmt.Sprintf("%s on %s %s", v, noun, strings.Join(nodes[v], ", ")))
 	}
 	return parts

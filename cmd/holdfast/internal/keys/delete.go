@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -48,8 +49,7 @@ func (s *commands) deleteCommand() *cobra.Command {
 	conn := connect.Flags(c, s.endpoints)
 	c.Flags().StringVar(&prefix, "prefix", "", "delete all keys with this prefix")
 	c.Flags().BoolVar(&inSteps, "in-steps", false, "with --prefix, delete any number of keys, but not atomically")
-	config.Argument(c.Flags(), "prefix")
-	config.Argument(c.Flags(), "in-steps")
+	config.Argument(c.Flags(), "prefix", "in-steps")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return conn.WithClient(func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix), inSteps) })
@@ -109,10 +109,7 @@ func (s *commands) deletePrefix(ctx context.Context, cl *client.Client, conn *co
 		why := fmt.Errorf("cannot delete the keys that begin with %s: %w (nothing was deleted)", style.Bytes(prefix), errors.Unwrap(err))
 		return exit.With(exit.Denied, why, "delete longer prefixes, or add --in-steps if other clients may see a part of the keys deleted")
 	}
-	text := fmt.Sprintf("Deleted %d keys", n)
-	if n == 1 {
-		text = "Deleted 1 key"
-	}
+	text := "Deleted " + plural.Of(n, "key")
 	if err != nil {
 		if n > 0 {
 			s.streams.Talk("%s so far; run the command again to delete the rest", text)

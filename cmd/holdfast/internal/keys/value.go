@@ -1,11 +1,13 @@
 package keys
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 const valueHelp = "VALUE is used as given, except - (read standard input) and @FILE (read a file); --literal disables both."
@@ -32,13 +34,13 @@ func (s *commands) value(arg string, literal bool) ([]byte, error) {
 }
 
 func readValue(r io.Reader, from string) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxRead+1))
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the value from %s: %w", from, err)
-	}
-	if len(data) > maxRead {
+	data, err := bounded.ReadAll(r, maxRead)
+	switch {
+	case errors.Is(err, bounded.ErrTooLarge):
 		return nil, exit.With(exit.Denied, fmt.Errorf("the value from %s has more than %d bytes (the write was not applied)", from, maxRead),
 			"split it over several keys")
+	case err != nil:
+		return nil, fmt.Errorf("cannot read the value from %s: %w", from, err)
 	}
 	return data, nil
 }

@@ -5,12 +5,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
@@ -46,17 +46,12 @@ func openPosition(name string) (*positionFile, error) {
 	if p.path, err = filepath.EvalSymlinks(name); err != nil {
 		return nil, fmt.Errorf("--resume: %w", err)
 	}
-	f, err := os.Open(p.path)
-	if err != nil {
-		return nil, fmt.Errorf("--resume: %w", err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxPositionFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("--resume: %w", err)
-	}
-	if len(text) > maxPositionFile {
+	text, err := bounded.ReadFile(p.path, maxPositionFile)
+	switch {
+	case errors.Is(err, bounded.ErrTooLarge):
 		return nil, exit.Usagef("name another file", "--resume: %s is not a watch position file: it is larger than %d MiB", name, maxPositionFile>>20)
+	case err != nil:
+		return nil, fmt.Errorf("--resume: %w", err)
 	}
 	if p.token, err = base64.RawURLEncoding.AppendDecode(nil, bytes.TrimSpace(text)); err != nil || len(p.token) == 0 {
 		return nil, exit.Usagef("delete it to start again, or name another file", "--resume: %s is not a watch position file", name)

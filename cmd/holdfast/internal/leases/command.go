@@ -178,15 +178,9 @@ func (s *commands) revoke() *cobra.Command {
 
 // report prints the number of revoked leases, and fails if an id was not found.
 func (s *commands) report(revoked map[uint64]bool) error {
-	switch *s.format {
-	case style.JSON:
-		if err := style.PrintJSON(s.streams.Out, map[string]int{"revoked": len(revoked)}); err != nil {
-			return err
-		}
-	case style.Raw:
-		s.streams.Data("%d", len(revoked))
-	default:
-		s.streams.Data("Revoked %s.", plural.Of(len(revoked), "lease"))
+	n := len(revoked)
+	if err := s.streams.Result(*s.format, "Revoked "+plural.Of(n, "lease")+".", n, map[string]int{"revoked": n}); err != nil {
+		return err
 	}
 	var missing []string
 	for _, id := range slices.Sorted(maps.Keys(s.filter.ids)) {

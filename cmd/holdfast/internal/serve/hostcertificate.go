@@ -2,11 +2,11 @@ package serve
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -15,7 +15,7 @@ import (
 func checkCertificate(_ context.Context, n *hostNeeds) []finding {
 	const create = "`holdfast certs create` creates certificates for --tls-dir"
 	if n.TLSDir == "" {
-		if n.Insecure || isLocal(n.Listen["--listen"]) {
+		if n.Insecure || loopback.CheckAddress(n.Listen["--listen"]) == nil {
 			return []finding{fine("none; anyone who can reach the node has full access")}
 		}
 		return []finding{problem(create+"; --insecure accepts this", "there is no certificate: anyone who can reach the node may read, write and delete everything")}
@@ -40,11 +40,4 @@ func checkCertificate(_ context.Context, n *hostNeeds) []finding {
 		return []finding{problem("chmod o-rwx "+filepath.Join(n.TLSDir, secure.KeyFile), "all users of this machine can read its key")}
 	}
 	return []finding{fine("%s, until %s", is, credentials.Expires().UTC().Format(time.DateOnly))}
-}
-
-// isLocal reports whether an address is reachable only from this machine.
-func isLocal(address string) bool {
-	name, _, err := net.SplitHostPort(address)
-	ip := net.ParseIP(name)
-	return err == nil && (name == "localhost" || ip != nil && ip.IsLoopback())
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // Format is the form of the output.
@@ -165,6 +167,11 @@ func Count(n int64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return sign + text
+}
+
+// CountOf is like plural.Of, but separates the thousands: "45,210 keys".
+func CountOf[N int | uint64](n N, noun string) string {
+	return Count(int64(n)) + " " + plural.Form(int(n), noun, noun+"s")
 }
 
 // Result prints the result of a command in the given format: text, the raw value, or object as

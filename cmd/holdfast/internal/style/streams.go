@@ -93,6 +93,14 @@ func (p Paint) Good(text string) string { return p.wrap("32", text) }
 // Bad is for errors.
 func (p Paint) Bad(text string) string { return p.wrap("31", text) }
 
+// Judged is Good if good is set, and otherwise Bad.
+func (p Paint) Judged(good bool, text string) string {
+	if good {
+		return p.Good(text)
+	}
+	return p.Bad(text)
+}
+
 // Dim is for what matters less.
 func (p Paint) Dim(text string) string { return p.wrap("2", text) }
 
