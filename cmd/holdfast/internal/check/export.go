@@ -46,7 +46,7 @@ func runExport(ctx context.Context, streams *style.Streams, path string, o expor
 	if !known {
 		return exit.Usagef("use --to knossos or --to elle", "invalid --to %q", o.to)
 	}
-	h, err := readHistory(ctx, streams, path, jepsen.Options{})
+	h, err := readHistory(ctx, streams, path)
 	if err != nil {
 		return err
 	}

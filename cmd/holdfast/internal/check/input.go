@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 
@@ -61,19 +60,6 @@ func readInput(ctx context.Context, streams *style.Streams, path string) (*input
 	}
 }
 
-// roomToConvert fails if a parsed Jepsen file leaves too little of the available memory, since its
-// operations take several times as much once they are converted.
-func roomToConvert(available int64) error {
-	if heapBytes() > available/5 {
-		runtime.GC()
-		if heapBytes() > available/5 {
-			return fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
-				"check a shorter history, or provide more memory", style.Size(available))
-		}
-	}
-	return nil
-}
-
 // contextReader is a reader that fails once its context has ended.
 type contextReader struct {
 	ctx context.Context
@@ -89,7 +75,7 @@ func (r contextReader) Read(p []byte) (int, error) {
 }
 
 // readHistory reads a history of registers or transactions, and prints the reader's notes.
-func readHistory(ctx context.Context, streams *style.Streams, path string, o jepsen.Options) (*history.History, error) {
+func readHistory(ctx context.Context, streams *style.Streams, path string) (*history.History, error) {
 	in, err := readInput(ctx, streams, path)
 	if err != nil {
 		return nil, err
@@ -97,7 +83,7 @@ func readHistory(ctx context.Context, streams *style.Streams, path string, o jep
 	if in.native != nil {
 		return in.native, nil
 	}
-	h, notes, err := in.jepsen.History(o)
+	h, notes, err := in.jepsen.History(jepsen.Options{})
 	if err != nil {
 		return nil, unreadable(path, err)
 	}

@@ -36,18 +36,31 @@ func (g *memoryGuard) Read(p []byte) (int, error) {
 	const interval = 256 << 10
 	if g.unchecked >= interval {
 		// The heap grows to twice its live size between collections, and the check needs memory too.
-		if heapBytes() > g.available/2 {
-			runtime.GC()
-			if heapBytes() > g.available/3 {
-				return 0, fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
-					"check a shorter history, or provide more memory", style.Size(g.available))
-			}
+		if err := checkHeap(g.available, g.available/2, g.available/3); err != nil {
+			return 0, err
 		}
 		g.unchecked = 0
 	}
 	n, err := g.in.Read(p)
 	g.unchecked += int64(n)
 	return n, err
+}
+
+// roomToConvert fails if a parsed Jepsen file leaves too little of the available memory, since its
+// operations take several times as much once they are converted.
+func roomToConvert(available int64) error { return checkHeap(available, available/5, available/5) }
+
+// checkHeap collects garbage above collectAbove, and fails if the heap then exceeds limit.
+func checkHeap(available, collectAbove, limit int64) error {
+	if heapBytes() <= collectAbove {
+		return nil
+	}
+	runtime.GC()
+	if heapBytes() > limit {
+		return fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
+			"check a shorter history, or provide more memory", style.Size(available))
+	}
+	return nil
 }
 
 func heapBytes() int64 {

@@ -79,10 +79,7 @@ func (p *Placement) leftOn(node uint64) *left {
 
 // tooFew explains that the other nodes are too few for all replicas.
 func (p *Placement) tooFew(without uint64) string {
-	others := p.usable()
-	if n := p.node(without); n != nil && n.usable() {
-		others--
-	}
+	others := p.usable(without)
 	return fmt.Sprintf("the replication factor is %d and only %d %s available", p.Replicas, others, plural.Form(others, "other node is", "other nodes are"))
 }
 

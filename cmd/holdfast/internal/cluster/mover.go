@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -157,9 +158,4 @@ func (m *Mover) await(ctx context.Context, what string, done func(context.Contex
 	}
 }
 
-func (m *Mover) interval() time.Duration {
-	if m.pause == 0 {
-		return pollInterval
-	}
-	return m.pause
-}
+func (m *Mover) interval() time.Duration { return cmp.Or(m.pause, pollInterval) }

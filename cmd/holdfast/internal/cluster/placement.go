@@ -129,10 +129,10 @@ func (n *PlacedNode) silent() bool { return n.SilentMS != nil && *n.SilentMS >= 
 // usable reports whether the node should hold its share of the replicas.
 func (n *PlacedNode) usable() bool { return n.State == stateUp && !n.Dead }
 
-// usable counts the nodes that should hold their share.
-func (p *Placement) usable() (n int) {
+// usable counts the nodes that should hold their share, apart from one node, which may be 0.
+func (p *Placement) usable(without uint64) (n int) {
 	for i := range p.Nodes {
-		if p.Nodes[i].usable() {
+		if p.Nodes[i].usable() && p.Nodes[i].Node != without {
 			n++
 		}
 	}
@@ -143,11 +143,7 @@ func (p *Placement) usable() (n int) {
 // only be drained by force.
 func (p *Placement) full(id uint64) bool {
 	n := p.node(id)
-	others := p.usable()
-	if n != nil && n.usable() {
-		others--
-	}
-	return p.known() && n != nil && !n.Forced && others < int(p.Replicas)
+	return p.known() && n != nil && !n.Forced && p.usable(id) < int(p.Replicas)
 }
 
 // shown returns the state of the node in a word or two.

@@ -48,7 +48,7 @@ func (p *Placement) problems() []Problem {
 			out = append(out, x)
 		}
 	}
-	if n := p.usable(); n < int(p.Replicas) && p.known() {
+	if n := p.usable(0); n < int(p.Replicas) && p.known() {
 		out = append(out, Problem{Text: fmt.Sprintf("replication factor is %d but only %s available: add a node (`holdfast server --join`)",
 			p.Replicas, plural.Of(n, "node")+plural.Form(n, " is", " are"))})
 	}

@@ -78,7 +78,7 @@ func (p *Placement) inPlace(g *PlacedGroup) bool {
 
 // exhausted reports whether nothing more can move because there are too few nodes for all replicas.
 func (p *Placement) exhausted() bool {
-	if !p.known() || p.usable() >= int(p.Replicas) {
+	if !p.known() || p.usable(0) >= int(p.Replicas) {
 		return false
 	}
 	for i := range p.Groups {

@@ -62,12 +62,9 @@ type Point struct {
 // failures are the response codes that should be rare. All other codes occur in normal operation.
 var failures = []kvpb.Code{kvpb.Code_OVERLOADED, kvpb.Code_UNAVAILABLE, kvpb.Code_OUTCOME_UNKNOWN}
 
-// Recent asks all nodes for what they measured in the last hour.
-func (m *Mover) Recent(ctx context.Context) (*Recent, error) { return m.RecentWith(ctx, &History{}) }
-
-// RecentWith is like Recent, but adds the samples to a history, and includes the earlier samples
-// that the nodes no longer have (CLUS-9).
-func (m *Mover) RecentWith(ctx context.Context, history *History) (*Recent, error) {
+// Recent asks all nodes for what they measured in the last hour. It adds the samples to a history,
+// and includes the earlier samples that the nodes no longer have (CLUS-9).
+func (m *Mover) Recent(ctx context.Context, history *History) (*Recent, error) {
 	p, err := m.Ask(ctx)
 	if err != nil {
 		return nil, err

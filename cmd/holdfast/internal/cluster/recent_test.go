@@ -44,7 +44,7 @@ func TestRecentSaysWhatIsMissing(t *testing.T) {
 	serve(5, &measuring{recent: &kvpb.RecentResponse{Node: 6}})
 	c.shards.nodes[5].Alive = false
 	c.shards.nodes[6].State = stateRemoved
-	r, err := (&Mover{Endpoints: c.addresses(1)}).Recent(t.Context())
+	r, err := (&Mover{Endpoints: c.addresses(1)}).Recent(t.Context(), &History{})
 	require.NoError(t, err)
 	var missing []string
 	for _, n := range r.Nodes {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -168,7 +167,7 @@ func (s *Summary) states() string {
 			continue
 		}
 		counts[state]++
-		if !slices.Contains(order, state) {
+		if counts[state] == 1 {
 			order = append(order, state)
 		}
 	}

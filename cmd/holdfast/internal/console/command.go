@@ -122,7 +122,7 @@ func (a *asker) state(reader context.Context) (*cluster.Overview, error) {
 func (a *asker) recent(reader context.Context) (*cluster.Recent, error) {
 	return ask(reader, a, func(m *cluster.Mover, ctx context.Context) (*cluster.Recent, error) {
 		defer func() { a.endpoints = m.Endpoints }() // with the nodes that the query has found
-		return m.RecentWith(ctx, &a.history)
+		return m.Recent(ctx, &a.history)
 	})
 }
 

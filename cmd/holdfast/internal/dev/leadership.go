@@ -33,29 +33,18 @@ func (c *Cluster) AwaitLeader(ctx context.Context) bool {
 
 // led reports whether each group has a leader that is running.
 func (c *Cluster) led(ctx context.Context) bool {
-	led := map[uint64]bool{}
-	for _, id := range c.IDs() {
-		st, err := c.Status(ctx, id)
-		if err != nil {
-			continue
-		}
-		for _, g := range st.GetGroups() {
-			if g.LeaderNode == uint64(id) {
-				led[g.Group] = true
-			}
-		}
-	}
 	// There is one more group: the metadata group, or the only group of an unsharded cluster.
-	return len(led) >= c.mark.Partitions+1
+	return len(c.claims(ctx)) >= c.mark.Partitions+1
 }
 
-// leader returns the node that leads the most groups, or 0 if no node leads any. For each group,
-// the leader with the highest term counts.
-func (c *Cluster) leader(ctx context.Context) env.NodeID {
-	type claim struct {
-		node env.NodeID
-		term uint64
-	}
+// claim is a node that reports leading a group in a term.
+type claim struct {
+	node env.NodeID
+	term uint64
+}
+
+// claims returns, for each group that a running node leads, the claim with the highest term.
+func (c *Cluster) claims(ctx context.Context) map[uint64]claim {
 	claims := map[uint64]claim{}
 	for _, id := range c.IDs() {
 		st, err := c.Status(ctx, id)
@@ -68,8 +57,13 @@ func (c *Cluster) leader(ctx context.Context) env.NodeID {
 			}
 		}
 	}
+	return claims
+}
+
+// leader returns the node that leads the most groups, or 0 if no node leads any.
+func (c *Cluster) leader(ctx context.Context) env.NodeID {
 	leads := map[env.NodeID]int{}
-	for _, x := range claims {
+	for _, x := range c.claims(ctx) {
 		leads[x.node]++
 	}
 	var most env.NodeID

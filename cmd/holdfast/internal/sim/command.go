@@ -2,6 +2,9 @@ package sim
 
 import (
 	"encoding/json"
+	"errors"
+	"io"
+	"os"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -35,6 +38,18 @@ func encode(streams *style.Streams, v any) error {
 	e := json.NewEncoder(streams.Out)
 	e.SetIndent("", "  ")
 	return e.Encode(v)
+}
+
+// writeOut writes the file that --out names, if any.
+func writeOut(name string, write func(io.Writer) error) error {
+	if name == "" {
+		return nil
+	}
+	f, err := os.Create(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(f), f.Close())
 }
 
 func workersFlag(c *cobra.Command, workers *int) {

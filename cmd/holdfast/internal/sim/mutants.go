@@ -3,7 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"os"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -151,18 +151,8 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 	if interrupted == 0 { // A summary would count the bugs that were not tried as missed.
 		streams.Talk("%s", summary(scores))
 	}
-	if o.out != "" {
-		f, err := os.Create(o.out)
-		if err != nil {
-			return err
-		}
-		if err := mutants.WriteMarkdown(f, scores); err != nil {
-			f.Close()
-			return err
-		}
-		if err := f.Close(); err != nil {
-			return err
-		}
+	if err := writeOut(o.out, func(w io.Writer) error { return mutants.WriteMarkdown(w, scores) }); err != nil {
+		return err
 	}
 	if len(missed) > 0 {
 		err := fmt.Errorf("%d of %d bugs were not found by an expected oracle: %s", len(missed), len(scores), strings.Join(missed, ", "))

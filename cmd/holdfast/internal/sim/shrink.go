@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -182,25 +183,11 @@ func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, 
 	if err != nil {
 		return err
 	}
-	if o.out != "" {
-		if err := writeTable(o.out, &m, list); err != nil {
-			return err
-		}
+	if err := writeOut(o.out, func(w io.Writer) error { return mutants.WriteShrinkTable(w, &m, list) }); err != nil {
+		return err
 	}
 	if failed > 0 {
 		return fmt.Errorf("cannot shrink %d of %d mutants", failed, len(list))
 	}
 	return nil
-}
-
-func writeTable(name string, o *mutants.ShrinkOptions, list []*mutants.Shrinking) error {
-	f, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	if err := mutants.WriteShrinkTable(f, o, list); err != nil {
-		f.Close()
-		return err
-	}
-	return f.Close()
 }
