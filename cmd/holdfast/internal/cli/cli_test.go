@@ -449,6 +449,13 @@ func TestConfigShowRejectsWhatTheCommandRejects(t *testing.T) {
 	require.NoDirExists(t, dir)
 }
 
+// An empty argument, as from an unset shell variable, is not a command.
+func TestConfigShowRejectsAnEmptyCommand(t *testing.T) {
+	code, _, talk := offline(t).run("config", "show", "")
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, talk, `there is no command ""`)
+}
+
 // Version shows the program and its formats.
 func TestVersionNamesFormats(t *testing.T) {
 	code, out, _ := offline(t).run("version")

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
@@ -35,7 +37,7 @@ func (a *App) showConfig(c *cobra.Command, args []string) error {
 	if len(args) > 0 && (args[0] == "-h" || args[0] == "--help") {
 		return c.Help()
 	}
-	if len(args) == 0 || args[0][0] == '-' {
+	if len(args) == 0 || strings.HasPrefix(args[0], "-") {
 		args = append([]string{"get"}, args...)
 	}
 	target, rest, err := a.root.Find(args)
