@@ -197,3 +197,14 @@ func TestOptionsAreChecked(t *testing.T) {
 		require.ErrorContains(t, o.Check(), name)
 	}
 }
+
+// BENCH-2: the time to count the missed operations does not depend on their number.
+func TestMissedOperationsAreCountedAtOnce(t *testing.T) {
+	begin := time.Now().Add(-time.Hour)
+	r := &Run{table: newTimetable(1e15, time.Second), begin: begin, end: begin.Add(time.Second)}
+	for range 2 {
+		_, more := r.due(t.Context())
+		require.False(t, more)
+		require.EqualValues(t, int64(1e15), r.missed.Load())
+	}
+}

@@ -131,18 +131,16 @@ func (r *Run) due(ctx context.Context) (time.Time, bool) {
 		now := time.Now()
 		return now, now.Before(r.end)
 	}
-	for {
-		after, more := r.table.next()
-		if !more {
-			return time.Time{}, false
-		}
-		at := r.begin.Add(after)
-		if time.Until(at) <= 0 && time.Now().After(r.end) {
-			r.missed.Add(1)
-			continue
-		}
-		return at, sleep.Until(ctx, at)
+	after, more := r.table.next()
+	if !more {
+		return time.Time{}, false
 	}
+	if time.Now().After(r.end) {
+		r.missed.Add(1 + r.table.drop())
+		return time.Time{}, false
+	}
+	at := r.begin.Add(after)
+	return at, sleep.Until(ctx, at)
 }
 
 // operation sends one operation and records its outcome.

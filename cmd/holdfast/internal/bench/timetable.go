@@ -26,6 +26,9 @@ func (t *timetable) next() (time.Duration, bool) {
 	return t.due(n), true
 }
 
+// drop cancels the remaining operations, and returns their number.
+func (t *timetable) drop() int64 { return max(t.total-t.taken.Swap(t.total), 0) }
+
 func (t *timetable) due(n int64) time.Duration {
 	return time.Duration(float64(n) / t.rate * float64(time.Second))
 }
