@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/backup"
@@ -260,24 +259,16 @@ func TestRestoresContinue(t *testing.T) {
 // operator.
 func TestBackupsOfASecureCluster(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	_, _, err := certs.Create(certs.Options{
-		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"backup"}, Viewers: []string{"v"}, Dir: dir, CADir: t.TempDir(),
-	}, time.Now())
-	require.NoError(t, err)
-	node := func(env.NodeID) string { return filepath.Join(dir, "node-1") }
-	from, to := startClosed(t, 1, 2, node), startClosed(t, 1, 3, node)
-	as := func(endpoints []string, name string) connection {
-		return connection{connect.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(dir, name)}}
-	}
+	k := newKeyring(t)
+	from, to := k.start(2), k.start(3)
 	b := newBench(t, filepath.Join(t.TempDir(), "new")+"/")
-	err = b.s.create(t.Context(), &createOptions{connection: as(from, "viewer-v"), rate: "0"}, b.dir)
+	err := b.s.create(t.Context(), &createOptions{connection: k.as(from, "viewer-v"), rate: "0"}, b.dir)
 	require.Equal(t, exit.Denied, exit.Code(err), err)
 	require.ErrorContains(t, err, "use the certificate of a user")
-	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: as(from, "user-backup"), rate: "1GiB"}, b.dir))
+	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: k.as(from, "user-backup"), rate: "1GiB"}, b.dir))
 	d, err := backup.ReadDirectory(files, b.dir)
 	require.NoError(t, err)
 	require.Equal(t, "test", d.Files[0].Header.ClusterName)
-	require.Equal(t, exit.Denied, exit.Code(b.s.restore(t.Context(), &restoreOptions{connection: as(to, "user-backup")}, b.dir)))
-	require.NoError(t, b.s.restore(t.Context(), &restoreOptions{connection: as(to, "operator")}, b.dir))
+	require.Equal(t, exit.Denied, exit.Code(b.s.restore(t.Context(), &restoreOptions{connection: k.as(to, "user-backup")}, b.dir)))
+	require.NoError(t, b.s.restore(t.Context(), &restoreOptions{connection: k.as(to, "operator")}, b.dir))
 }

@@ -141,23 +141,14 @@ func (b *bench) create(m *model, o createOptions) written {
 
 // read returns what a restore of a backup has.
 func (b *bench) read(file string) map[string]string {
-	d, err := backup.ReadDirectory(files, b.dir)
-	require.NoError(b.t, err)
-	f, err := choice{at: filepath.Base(file)}.pick(d)
-	require.NoError(b.t, err)
-	chain, err := d.Chain(f)
+	from, err := openDirectory(b.dir, choice{at: filepath.Base(file)})
 	require.NoError(b.t, err)
 	all := map[string]string{}
-	o, err := backup.Open(files, chain)
-	require.NoError(b.t, err)
-	defer o.Close()
-	for e, err := o.Next(); ; e, err = o.Next() {
-		if err != nil {
-			require.EqualError(b.t, err, "EOF")
-			return all
-		}
+	for e, err := range from.entries(context.Background(), false) {
+		require.NoError(b.t, err)
 		all[string(e.Key)] = fmt.Sprintf("%s@%d", e.Value, e.Version)
 	}
+	return all
 }
 
 // Goal: each backup of a chain has exactly the state of its moment. Method: random writes between

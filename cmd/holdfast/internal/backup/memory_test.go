@@ -3,8 +3,6 @@ package backup
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"io"
 	"path/filepath"
 	"runtime"
 	"testing"
@@ -66,24 +64,15 @@ func TestMemoryIsBounded(t *testing.T) {
 	done, err := b.s.createIn(t.Context(), w, &createOptions{}, b.dir)
 	require.NoError(t, err)
 
-	d, err := backup.ReadDirectory(files, b.dir)
+	from, err := openDirectory(b.dir, choice{at: filepath.Base(done.File)})
 	require.NoError(t, err)
-	f, err := choice{at: filepath.Base(done.File)}.pick(d)
-	require.NoError(t, err)
-	chain, err := d.Chain(f)
-	require.NoError(t, err)
-	o, err := backup.Open(files, chain)
-	require.NoError(t, err)
-	defer o.Close()
 	pairs := 0
-	for ; ; pairs++ {
-		if _, err := o.Next(); err != nil {
-			require.True(t, errors.Is(err, io.EOF), err)
-			break
-		}
+	for _, err := range from.entries(t.Context(), false) {
+		require.NoError(t, err)
 		if pairs%pagePairs == 0 {
 			look()
 		}
+		pairs++
 	}
 	require.Equal(t, pages*pagePairs, pairs)
 }

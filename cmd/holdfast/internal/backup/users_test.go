@@ -34,7 +34,8 @@ func reader(name, prefix string) users.User {
 	return users.User{Role: users.RoleUser, Name: name, Grants: users.Grants{{Prefix: prefix, Permissions: users.Read}}}
 }
 
-// keyring holds the certificates of secure clusters with the users app, backup and gone.
+// keyring holds the certificates of secure clusters with the users app, backup and gone, and the
+// viewer v.
 type keyring struct {
 	t   *testing.T
 	dir string
@@ -43,7 +44,8 @@ type keyring struct {
 func newKeyring(t *testing.T) keyring {
 	k := keyring{t, t.TempDir()}
 	_, _, err := certs.Create(certs.Options{
-		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Dir: k.dir, CADir: t.TempDir(),
+		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Viewers: []string{"v"},
+		Dir: k.dir, CADir: t.TempDir(),
 	}, time.Now())
 	require.NoError(t, err)
 	return k

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 const (
@@ -23,7 +25,6 @@ const (
 
 func checkHistory(t *testing.T, text string, args ...string) (int, string, string) {
 	t.Helper()
-	var out, talk bytes.Buffer
 	format := style.Text
 	if len(args) > 0 && args[0] == "json" {
 		format, args = style.JSON, args[1:]
@@ -32,14 +33,9 @@ func checkHistory(t *testing.T, text string, args ...string) (int, string, strin
 	if len(args) > 1 && args[0] == "at" {
 		from, args = args[1], args[2:]
 	}
-	c := HistoryCommand(&style.Streams{In: strings.NewReader(text), Out: &out, Err: &talk}, &format)
-	c.SetArgs(append([]string{from}, args...))
-	c.SilenceErrors, c.SilenceUsage = true, true
-	err := c.Execute()
-	if err != nil {
-		talk.WriteString(exit.Text(err))
-	}
-	return exit.Code(err), out.String(), talk.String()
+	return testnode.Execute(t.Context(), text, append([]string{from}, args...), func(s *style.Streams) *cobra.Command {
+		return HistoryCommand(s, &format)
+	})
 }
 
 // hard is a history with so many overlapping writes before an impossible read that all orders must

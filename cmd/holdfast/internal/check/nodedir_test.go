@@ -10,11 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -108,19 +109,13 @@ func newNode(t *testing.T) string {
 // checkData runs the command and returns the exit code and both outputs.
 func checkData(t *testing.T, dir string, args ...string) (code int, out, talk string) {
 	t.Helper()
-	var stdout, stderr bytes.Buffer
 	format := style.Text
 	if len(args) > 0 && args[0] == "json" {
 		format, args = style.JSON, args[1:]
 	}
-	c := DataCommand(&style.Streams{Out: &stdout, Err: &stderr}, &format)
-	c.SetArgs(append([]string{dir}, args...))
-	c.SilenceErrors, c.SilenceUsage = true, true
-	err := c.Execute()
-	if err != nil {
-		stderr.WriteString(exit.Text(err))
-	}
-	return exit.Code(err), stdout.String(), stderr.String()
+	return testnode.Execute(t.Context(), "", append([]string{dir}, args...), func(s *style.Streams) *cobra.Command {
+		return DataCommand(s, &format)
+	})
 }
 
 // oraclesOf lists the fingerprints of the findings.

@@ -1,26 +1,26 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // checked runs `check cluster`.
 func checked(ctx context.Context, format style.Format, endpoints ...string) (code int, out string) {
-	var stdout, stderr bytes.Buffer
-	cmd := CheckCommand(&style.Streams{Out: &stdout, Err: &stderr}, &format, endpoints)
-	cmd.SetArgs([]string{"--timeout", "1m"})
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	return exit.Code(cmd.ExecuteContext(ctx)), stdout.String() + stderr.String()
+	code, out, talk := testnode.Execute(ctx, "", []string{"--timeout", "1m"}, func(s *style.Streams) *cobra.Command {
+		return CheckCommand(s, &format, endpoints)
+	})
+	return code, out + talk
 }
 
 // `check cluster` prints one line, and its exit code says whether the cluster is well, has

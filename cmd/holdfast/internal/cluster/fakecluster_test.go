@@ -1,17 +1,17 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
@@ -166,19 +166,13 @@ func (n *fakeNode) TransferLeader(_ context.Context, req *kvpb.TransferLeaderReq
 // run executes one command line, without `cluster` and the endpoints.
 func (c *fakeCluster) run(ctx context.Context, endpoints []string, args ...string) (code int, out, talk string) {
 	c.t.Helper()
-	var stdout, stderr bytes.Buffer
 	format := style.Text
 	if args[0] == "json" {
 		format, args = style.JSON, args[1:]
 	}
-	cmd := (&commands{streams: &style.Streams{Out: &stdout, Err: &stderr}, format: &format, pause: time.Millisecond}).command(endpoints)
-	cmd.SetArgs(args)
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	err := cmd.ExecuteContext(ctx)
-	if err != nil {
-		stderr.WriteString(exit.Text(err))
-	}
-	return exit.Code(err), stdout.String(), stderr.String()
+	return testnode.Execute(ctx, "", args, func(s *style.Streams) *cobra.Command {
+		return (&commands{streams: s, format: &format, pause: time.Millisecond}).command(endpoints)
+	})
 }
 
 // quick is an operator with short pauses.

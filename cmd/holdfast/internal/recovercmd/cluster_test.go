@@ -1,7 +1,6 @@
 package recovercmd
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,8 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -131,16 +129,7 @@ func put(t *testing.T, cl *client.Client, keys int) map[string]uint64 {
 
 // holdfast runs `recover` with arguments, and returns the exit code and both outputs.
 func holdfast(t *testing.T, args ...string) (code int, out, talk string) {
-	t.Helper()
-	var stdout, stderr bytes.Buffer
-	c := Command(&style.Streams{Out: &stdout, Err: &stderr})
-	c.SetArgs(args)
-	c.SilenceErrors, c.SilenceUsage = true, true
-	err := c.ExecuteContext(t.Context())
-	if err != nil {
-		stderr.WriteString(exit.Text(err))
-	}
-	return exit.Code(err), stdout.String(), stderr.String()
+	return testnode.Execute(t.Context(), "", args, Command)
 }
 
 // succeed is holdfast for commands that must succeed.

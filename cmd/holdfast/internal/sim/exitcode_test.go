@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -26,13 +27,17 @@ func calm() *plan.Plan {
 	return p
 }
 
+// planFile writes a plan to a temporary file, and returns its path.
+func planFile(t *testing.T, p *plan.Plan) string {
+	f, err := os.Create(filepath.Join(t.TempDir(), "plan.json"))
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(p.Encode(f), f.Close()))
+	return f.Name()
+}
+
 // A plan can run under several seeds, and the failed run is kept.
 func TestReplayUnderSeveralSeeds(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "plan.json")
-	f, err := os.Create(file)
-	require.NoError(t, err)
-	require.NoError(t, calm().Encode(f))
-	require.NoError(t, f.Close())
+	file := planFile(t, calm())
 	code, out, talk := sim("replay", file, "--seeds", "3")
 	require.Equal(t, 0, code, talk)
 	require.Contains(t, out, "under 3 seeds: 3 pass")
@@ -61,11 +66,7 @@ func TestReplayEndsWithTheCodeOfTheVerdict(t *testing.T) {
 		{"inconclusive", nothing, 11},
 		{"liveness", stuck, 12},
 	} {
-		file := filepath.Join(t.TempDir(), "plan.json")
-		f, err := os.Create(file)
-		require.NoError(t, err)
-		require.NoError(t, c.plan.Encode(f))
-		require.NoError(t, f.Close())
+		file := planFile(t, c.plan)
 		code, _, talk := sim("replay", file)
 		require.Equal(t, c.code, code, talk)
 		require.Contains(t, talk, "seed 1: "+c.name)

@@ -2,29 +2,21 @@ package sim
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // sim runs a command line below `sim` and returns its exit code and what it printed.
 func sim(args ...string) (code int, out, talk string) {
-	var o, e bytes.Buffer
-	c := Command(&style.Streams{In: strings.NewReader(""), Out: &o, Err: &e})
-	c.SetArgs(args)
-	c.SilenceErrors, c.SilenceUsage = true, true
-	err := c.Execute()
-	if err != nil {
-		e.WriteString(exit.Text(err))
-	}
-	return exit.Code(err), o.String(), e.String()
+	return testnode.Execute(context.Background(), "", args, Command)
 }
 
 // leases fails on correct code: its clocks drift more than its leases allow.
@@ -65,11 +57,7 @@ func TestShrinkKeepsWhatReplays(t *testing.T) {
 
 // A passing plan is not shrunk, and the error says what to do.
 func TestShrinkOfAPlanThatPasses(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "plan.json")
-	f, err := os.Create(file)
-	require.NoError(t, err)
-	require.NoError(t, plan.Draw(52).Encode(f))
-	require.NoError(t, f.Close())
+	file := planFile(t, plan.Draw(52))
 	code, _, talk := sim("shrink", file)
 	require.Equal(t, exit.Failure, code)
 	require.Contains(t, talk, "does not fail any more")

@@ -1,0 +1,26 @@
+package testnode
+
+import (
+	"bytes"
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+)
+
+// Execute runs the command that build returns, with input as its standard input. It returns the
+// exit code and both outputs. The text of an error is at the end of talk.
+func Execute(ctx context.Context, input string, args []string, build func(*style.Streams) *cobra.Command) (code int, out, talk string) {
+	var stdout, stderr bytes.Buffer
+	c := build(&style.Streams{In: strings.NewReader(input), Out: &stdout, Err: &stderr})
+	c.SetArgs(args)
+	c.SilenceErrors, c.SilenceUsage = true, true
+	err := c.ExecuteContext(ctx)
+	if err != nil {
+		stderr.WriteString(exit.Text(err))
+	}
+	return exit.Code(err), stdout.String(), stderr.String()
+}
