@@ -92,6 +92,23 @@ func (p *program) run(args ...string) (code int, out, talk string) {
 	return code, stdout.String(), stderr.String()
 }
 
+// succeed runs a command line that must succeed, and returns both outputs.
+func (p *program) succeed(t *testing.T, args ...string) (out, talk string) {
+	t.Helper()
+	code, out, talk := p.run(args...)
+	require.Zero(t, code, talk)
+	return out, talk
+}
+
+// fail runs a command line that must end with an exit code, and have says in its error output.
+func (p *program) fail(t *testing.T, want int, says string, args ...string) (out, talk string) {
+	t.Helper()
+	code, out, talk := p.run(args...)
+	require.Equal(t, want, code, talk)
+	require.Contains(t, talk, says)
+	return out, talk
+}
+
 // readMode runs a command, and returns which replicas its reads allowed to respond: "leader",
 // "follower" or "stale".
 func (p *program) readMode(args ...string) string {
@@ -169,9 +186,7 @@ func TestExitCodes(t *testing.T) {
 		{"check history", nil, exit.Usage, "requires 1 argument, got 0"},
 		{"check history - --key-timeout soon", nil, exit.Usage, "--key-timeout"},
 	})
-	code, _, talk := offline(t).run("get", "")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "the key is empty")
+	offline(t).fail(t, exit.Usage, "the key is empty", "get", "")
 }
 
 // exitCase is a command line, a fault to inject, and the expected exit code and part of the error
@@ -253,8 +268,7 @@ func TestValuesAreBinarySafe(t *testing.T) {
 	p := newProgram(t)
 	p.input = string(all)
 	for _, arg := range []string{"-", "@" + file} {
-		code, _, talk := p.run("put", "k", arg)
-		require.Zero(t, code, talk)
+		p.succeed(t, "put", "k", arg)
 		_, out, _ := p.run("get", "k", "-o", "raw")
 		require.Equal(t, string(all), out)
 	}
@@ -317,9 +331,7 @@ func TestSettingsOfClusterCommands(t *testing.T) {
 	_, out, _ = p.run("config", "show", "server", "--config", file)
 	require.Regexp(t, `(?m)^cluster +mine +file +`, out)
 	require.NoError(t, os.WriteFile(file, []byte("cluster:\n  timeout: 9s\n"), 0o600))
-	code, _, talk := p.run("config", "show", "server", "--config", file)
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, `"cluster add"`)
+	p.fail(t, exit.Usage, `"cluster add"`, "config", "show", "server", "--config", file)
 
 	// A renamed command keeps the section of its old name.
 	require.NoError(t, os.WriteFile(file, []byte("erase:\n  timeout: 9s\ncluster ring:\n  timeout: 8s\n"), 0o600))
@@ -378,12 +390,11 @@ func TestShellBenchAndCheckWorkFromTheCommandLine(t *testing.T) {
 	require.Equal(t, p.Versions("OK (version <user1>)\nValue found: john\n"), out)
 
 	file := filepath.Join(t.TempDir(), "h.jsonl")
-	code, out, talk := p.run("bench", "--ops", "all", "--clients", "4", "--keys", "5", "--rate", "2000", "--duration", "50ms", "--record", file, "-o", "json")
-	require.Zero(t, code, talk)
+	out, _ = p.succeed(t, "bench", "--ops", "all", "--clients", "4", "--keys", "5", "--rate", "2000", "--duration", "50ms", "--record", file, "-o", "json")
 	var report bench.Report
 	require.NoError(t, json.Unmarshal([]byte(out), &report))
 	require.Equal(t, int64(100), report.OK+report.Missed)
-	code, out, talk = p.run("check", "history", file)
+	code, out, talk := p.run("check", "history", file)
 	require.Zero(t, code, "%s%s", out, talk)
 	require.Contains(t, out, fmt.Sprintf("pass: %d operations on ", report.OK))
 }
@@ -417,8 +428,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 func TestConfigShowRejectsWhatTheCommandRejects(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "d")
 	server := []string{"server", "--id", "1", "--listen", "127.0.0.1:1", "--data", dir}
-	code, _, talk := offline(t).run(append([]string{"config", "show"}, server...)...)
-	require.Zero(t, code, talk)
+	offline(t).succeed(t, append([]string{"config", "show"}, server...)...)
 	for line, flag := range map[string]string{
 		"--heartbeat 300ms": "--heartbeat", "--heartbeat -1s": "--heartbeat", "--election-timeout 60ms": "--election-timeout",
 		"--election-timeout 25h": "--election-timeout", "--dead-after 1s": "--dead-after", "--max-clock-drift -1": "--max-clock-drift",
@@ -444,16 +454,14 @@ func TestConfigShowRejectsWhatTheCommandRejects(t *testing.T) {
 		code, _, talk := offline(t).run(append([]string{"config", "show"}, strings.Fields(line)...)...)
 		require.Equal(t, exit.Usage, code, "%s: %s", line, talk)
 	}
-	code, _, _ = offline(t).run("dev", "--log-level", "loud", "--data", dir)
+	code, _, _ := offline(t).run("dev", "--log-level", "loud", "--data", dir)
 	require.Equal(t, exit.Usage, code)
 	require.NoDirExists(t, dir)
 }
 
 // An empty argument, as from an unset shell variable, is not a command.
 func TestConfigShowRejectsAnEmptyCommand(t *testing.T) {
-	code, _, talk := offline(t).run("config", "show", "")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, `there is no command ""`)
+	offline(t).fail(t, exit.Usage, `there is no command ""`, "config", "show", "")
 }
 
 // Version shows the program and its formats.

@@ -21,9 +21,7 @@ func TestExitCodesOfDeletingSeveralKeys(t *testing.T) {
 		{"delete a b", lostWrites, exit.Unknown, "outcome unknown: delete 2 keys"},
 		{"delete a b", rejectedWrites, exit.Denied, "not applied"},
 	})
-	code, _, talk := offline(t).run("delete", "a", "")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "the key is empty")
+	offline(t).fail(t, exit.Usage, "the key is empty", "delete", "a", "")
 }
 
 // CLI-4: the command and the shell report each key, and delete only the keys that were named.

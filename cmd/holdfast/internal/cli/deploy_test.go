@@ -22,8 +22,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 	files, err := filepath.Glob("../../../../deploy/*.yaml")
 	require.NoError(t, err)
 	certs := filepath.Join(t.TempDir(), "certs")
-	code, _, talk := offline(t).run("certs", "create", "--cluster", "holdfast", "--nodes", "1=localhost,4=localhost", "--users", "backup", "--dir", certs, "--ca-dir", certs+"-ca")
-	require.Zero(t, code, talk)
+	offline(t).succeed(t, "certs", "create", "--cluster", "holdfast", "--nodes", "1=localhost,4=localhost", "--users", "backup", "--dir", certs, "--ca-dir", certs+"-ca")
 	commands := map[string]int{}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -38,8 +37,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 					p := offline(t)
 					p.env["HOLDFAST_ID"] = id
 					values := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "3", "$(HOLDFAST_ID)", id, "$(NAMESPACE)", "default", "/tls/", certs+"/")
-					code, shown, talk := p.run(strings.Fields("config show " + values.Replace(strings.Join(args, " ")))...)
-					require.Zero(t, code, talk)
+					shown, _ := p.succeed(t, strings.Fields("config show "+values.Replace(strings.Join(args, " ")))...)
 					require.NotContains(t, shown, "$(")
 				}
 				commands[args[0]]++

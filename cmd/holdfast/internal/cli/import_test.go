@@ -34,8 +34,7 @@ func TestExportsCanBeImported(t *testing.T) {
 		_, err := from.Client.MultiPut(t.Context(), some)
 		require.NoError(t, err)
 	}
-	code, all, talk := from.run("export")
-	require.Zero(t, code, talk)
+	all, _ := from.succeed(t, "export")
 	require.Equal(t, 2756, strings.Count(all, "\n"))
 	require.Contains(t, all, fmt.Sprintf(`{"key":{"base64":"/w=="},"value":{"base64":"Cv8i"},"version":%d}`+"\n", from.Get("\xff").Version))
 	code, some, _ := from.run("export", "--prefix", "user0")
@@ -46,8 +45,7 @@ func TestExportsCanBeImported(t *testing.T) {
 	to := newProgram(t)
 	to.input = all
 	for range 2 { // it may be repeated
-		code, out, talk := to.run("import", "-")
-		require.Zero(t, code, talk)
+		out, _ := to.succeed(t, "import", "-")
 		require.Equal(t, "imported 2756 keys\n", out)
 	}
 	_, again, _ := to.run("export")
@@ -68,14 +66,10 @@ func TestImportsEndAtTheFirstMistake(t *testing.T) {
 	p.input = "a,1\nb,1\na,2\n" + strings.Repeat("k", 5000) + ",1\n"
 	file := filepath.Join(t.TempDir(), "bad.csv")
 	require.NoError(t, os.WriteFile(file, []byte(p.input), 0o600))
-	code, _, talk := p.run("import", file)
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "line 4: the key has 5000 bytes, more than 4096 (nothing was written)")
+	p.fail(t, exit.Denied, "line 4: the key has 5000 bytes, more than 4096 (nothing was written)", "import", file)
 	_, out, _ := p.run("export")
 	require.Empty(t, out)
-	code, _, talk = p.run("import", "-")
-	require.Equal(t, exit.Unknown, code)
-	require.Contains(t, talk, "line 4: the key has 5000 bytes, more than 4096 (the 3 keys before it were written)")
+	p.fail(t, exit.Unknown, "line 4: the key has 5000 bytes, more than 4096 (the 3 keys before it were written)", "import", "-")
 	_, out, _ = p.run("scan", "--sorted")
 	require.Equal(t, "a\t2\nb\t1\n", out)
 
@@ -90,7 +84,7 @@ func TestImportsEndAtTheFirstMistake(t *testing.T) {
 	for i := range 129 {
 		p.input += fmt.Sprintf("k%d,1\n", i)
 	}
-	code, _, talk = p.run("import", "-")
+	code, _, talk := p.run("import", "-")
 	require.Equal(t, exit.Unknown, code)
 	require.Regexp(t, `from line 129 on \(0 keys were written\): .*reason.*\nnext: repeat the import`, talk)
 	for _, args := range []string{"--escapes all", "--separator ab", "--separator \"", "--escapes none extra"} {

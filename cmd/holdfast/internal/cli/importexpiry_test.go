@@ -13,14 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// succeed runs a command line that must succeed, and returns both outputs.
-func (p *program) succeed(t *testing.T, args ...string) (out, talk string) {
-	t.Helper()
-	code, out, talk := p.run(args...)
-	require.Zero(t, code, talk)
-	return out, talk
-}
-
 func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 	const holder = "lock/{boss}/80000000000000ab.3"
 	p := newProgram(t)

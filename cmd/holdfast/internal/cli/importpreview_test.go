@@ -29,9 +29,7 @@ LINE  KEY     VALUE     TTL
 
 would import 2 keys; nothing was written
 `, out)
-	code, _, talk := p.run("import", "-", "--dry-run")
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "--encoding windows-1252")
+	p.fail(t, exit.Denied, "--encoding windows-1252", "import", "-", "--dry-run")
 }
 
 // An ambiguity after several batches of a pipe still prevents all writes.
@@ -42,9 +40,7 @@ func TestAmbiguousInputWritesNothing(t *testing.T) {
 		fmt.Fprintf(&rows, "k%d,1\n", i)
 	}
 	p.input = rows.String() + "caf\xe9,1\n"
-	code, _, talk := p.run("import", "-")
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "line 2501")
+	p.fail(t, exit.Denied, "line 2501", "import", "-")
 	out, _ := p.succeed(t, "export")
 	require.Empty(t, out)
 }

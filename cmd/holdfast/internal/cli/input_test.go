@@ -108,8 +108,7 @@ func TestPathsInArgumentsAreExpanded(t *testing.T) {
 	p := offline(t)
 	p.env["HOME"] = t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(p.env["HOME"], "a.csv"), []byte("a,1\n"), 0o600))
-	code, out, talk := p.run("import", "--dry-run", "~/a.csv")
-	require.Zero(t, code, talk)
+	out, _ := p.succeed(t, "import", "--dry-run", "~/a.csv")
 	require.Contains(t, out, "would import 1 key")
 }
 
@@ -131,8 +130,7 @@ func TestRepeatedFlagsOverrideUnlessTheySelectData(t *testing.T) {
 
 	p := newProgram(t)
 	p.Put("a1", "v")
-	code, out, talk := p.run(strings.Fields("scan --prefix a --prefix a --limit 1 --limit 0 -o json -o text --timeout 1ns --timeout 5m")...)
-	require.Zero(t, code, talk)
+	out, _ := p.succeed(t, strings.Fields("scan --prefix a --prefix a --limit 1 --limit 0 -o json -o text --timeout 1ns --timeout 5m")...)
 	require.Equal(t, "a1\tv\n", out)
 }
 

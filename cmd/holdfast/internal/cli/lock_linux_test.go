@@ -83,7 +83,5 @@ func TestLockNamesTheReasonForNotRunning(t *testing.T) {
 		{"elect job --wait 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
 		{"elect job --no-wait --timeout 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
 	})
-	code, _, talk := offline(t).run("lock", "", "--", "true")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "NAME must not be empty")
+	offline(t).fail(t, exit.Usage, "NAME must not be empty", "lock", "", "--", "true")
 }

@@ -37,12 +37,8 @@ func TestExitCodesOfManyKeys(t *testing.T) {
 		{"scan -o raw", nil, exit.Usage, "-o raw prints one value"},
 		{"scan user", nil, exit.Usage, "takes no arguments"},
 	})
-	code, _, talk := offline(t).run("get", "a", "")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "the key is empty")
-	code, _, talk = offline(t).run("put", "a", "1", "", "2")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "the key is empty")
+	offline(t).fail(t, exit.Usage, "the key is empty", "get", "a", "")
+	offline(t).fail(t, exit.Usage, "the key is empty", "put", "a", "1", "", "2")
 }
 
 // fiveKeys are k1 to k5 with their values.

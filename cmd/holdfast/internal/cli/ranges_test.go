@@ -27,9 +27,7 @@ func TestScanSelectsARange(t *testing.T) {
 	require.JSONEq(t, p.Versions(`{"pairs":[{"key":"a","version":<a>}]}`), out)
 	out, _ = p.succeed(t, "scan", "--count", "-o", "json")
 	require.JSONEq(t, `{"count":4}`, out)
-	code, _, talk := p.run("scan", "--from", "d", "--to", "a", "--reverse")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "give the lower key as --from")
+	p.fail(t, exit.Usage, "give the lower key as --from", "scan", "--from", "d", "--to", "a", "--reverse")
 }
 
 func TestDeleteRemovesAPrefix(t *testing.T) {

@@ -17,8 +17,7 @@ const systemdFiles = "../../../../deploy/systemd/"
 // The example configuration for systemd is valid once it has an ID, and the service runs `server`
 // with it.
 func TestServiceFileRunsTheServer(t *testing.T) {
-	code, shown, talk := offline(t).run("config", "show", "server", "--config", systemdFiles+"holdfast.yaml", "--id", "1")
-	require.Zero(t, code, talk)
+	shown, _ := offline(t).succeed(t, "config", "show", "server", "--config", systemdFiles+"holdfast.yaml", "--id", "1")
 	require.Regexp(t, `data +/var/lib/holdfast +file`, shown)
 	unit, err := os.ReadFile(systemdFiles + "holdfast.service")
 	require.NoError(t, err)
@@ -36,8 +35,7 @@ func TestBackupServiceMakesBackups(t *testing.T) {
 	args := strings.Fields(line)
 	require.Equal(t, []string{"backup", "create", "/var/lib/holdfast-backup"}, args[:3])
 	require.Contains(t, string(unit), "\nStateDirectory=holdfast-backup\n")
-	code, _, talk := offline(t).run(append([]string{"config", "show"}, args...)...)
-	require.Zero(t, code, talk)
+	offline(t).succeed(t, append([]string{"config", "show"}, args...)...)
 }
 
 // systemd accepts the service files.
@@ -86,7 +84,5 @@ func TestCheckHostHasTheSettingsOfTheServer(t *testing.T) {
 	require.NoDirExists(t, filepath.Join(dir, "data"))
 	_, out, _ = offline(t).run("check", "host", "--config", file, "-o", "json")
 	require.Contains(t, out, `"findings"`)
-	code, _, talk = offline(t).run("check", "host", "--config", file, "--id", "0")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "--id is missing")
+	offline(t).fail(t, exit.Usage, "--id is missing", "check", "host", "--config", file, "--id", "0")
 }

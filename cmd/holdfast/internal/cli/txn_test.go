@@ -59,11 +59,10 @@ func TestTransactionFromLines(t *testing.T) {
 	p := newProgram(t)
 	p.Put(fiveKeys...)
 	p.input = "# a purchase\nif k1 = a\n\nput k1 b\nincr n\nget k1\ndelete none\n"
-	code, out, talk := p.run("txn", "-", "-o", "json")
-	require.Zero(t, code, talk)
+	out, _ := p.succeed(t, "txn", "-", "-o", "json")
 	require.JSONEq(t, p.Versions(`{"applied":true,"results":[{"key":"k1","version":<k1>},{"key":"n","value":1,"version":<n>},
 		{"key":"k1","found":true,"value":"b","version":<k1>},{"key":"none","found":false}]}`), out)
-	code, out, _ = p.run("txn", "-", "-o", "json")
+	code, out, _ := p.run("txn", "-", "-o", "json")
 	require.Equal(t, exit.ConditionFailed, code)
 	require.JSONEq(t, p.Versions(`{"applied":false,"unmet":[{"key":"k1","found":true,"value":"b","version":<k1>}]}`), out)
 }

@@ -61,10 +61,8 @@ func TestWatchShowsChangesAndKeepsItsPosition(t *testing.T) {
 
 	position := asText
 	require.NoError(t, os.WriteFile(position, []byte("my notes"), 0o600))
-	code, _, talk := p.run("watch", "--resume", position)
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "is not a watch position file")
-	code, _, talk = p.run("watch", "a", "--prefix", "b")
+	p.fail(t, exit.Usage, "is not a watch position file", "watch", "--resume", position)
+	code, _, talk := p.run("watch", "a", "--prefix", "b")
 	require.Equal(t, exit.Usage, code, talk)
 }
 
@@ -74,9 +72,7 @@ func TestWatchRejectsInvalidPositionFiles(t *testing.T) {
 	require.NoError(t, os.WriteFile(huge, nil, 0o600))
 	require.NoError(t, os.Truncate(huge, 2<<30))
 	for name, says := range map[string]string{huge: "larger than 1 MiB", os.DevNull: "not a regular file", t.TempDir(): "not a regular file"} {
-		code, _, talk := offline(t).run("watch", "--resume", name)
-		require.Equal(t, exit.Usage, code, talk)
-		require.Contains(t, talk, says)
+		offline(t).fail(t, exit.Usage, says, "watch", "--resume", name)
 	}
 }
 

@@ -29,8 +29,7 @@ func TestCommandsRepeatUntilDone(t *testing.T) {
 		c.reply = func(n int) *kvpb.ChangeMembersResponse {
 			return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Done: n >= 3}
 		}
-		code, out, talk := c.run(testContext(t), c.addresses(2), strings.Fields(x.line)...)
-		require.Zero(t, code, talk)
+		out, talk := c.succeed(c.addresses(2), strings.Fields(x.line)...)
 		require.Equal(t, x.done, out)
 		require.Contains(t, talk, ": in progress\n")
 		require.Equal(t, 1, strings.Count(talk, "\n"), "said once: %s", talk)
@@ -39,8 +38,7 @@ func TestCommandsRepeatUntilDone(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, x.request, string(got))
 
-		code, out, talk = c.run(testContext(t), c.addresses(1), append([]string{"json"}, strings.Fields(x.line)...)...)
-		require.Zero(t, code, talk)
+		out, talk = c.succeed(c.addresses(1), append([]string{"json"}, strings.Fields(x.line)...)...)
 		require.JSONEq(t, `{"done":true}`, out)
 		require.Empty(t, talk)
 		require.Equal(t, 4, c.counted(), "done at once")
@@ -54,8 +52,7 @@ func TestAddTakesTheStoreFromTheNode(t *testing.T) {
 	for _, flags := range [][]string{{"--priority", "9"}, {"--learner"}} {
 		c.changes, c.asks = nil, 0
 		arg := "4=" + joining.address
-		code, out, talk := c.run(testContext(t), c.addresses(1, 2, 3), append([]string{"add", arg}, flags...)...)
-		require.Zero(t, code, talk)
+		out, _ := c.succeed(c.addresses(1, 2, 3), append([]string{"add", arg}, flags...)...)
 		add := c.changes[0].GetAdd()
 		require.Equal(t, uint64(4), add.Node)
 		require.Equal(t, joining.address, add.Address)
@@ -67,8 +64,7 @@ func TestAddTakesTheStoreFromTheNode(t *testing.T) {
 			require.Equal(t, uint32(9), add.Priority)
 			require.Equal(t, "Node 4 is now a voter.\n", out)
 		}
-		code, _, talk = c.run(testContext(t), c.addresses(1), append([]string{"add", arg}, flags...)...)
-		require.Zero(t, code, talk)
+		c.succeed(c.addresses(1), append([]string{"add", arg}, flags...)...)
 		require.Equal(t, 2, c.counted())
 	}
 }
@@ -108,16 +104,13 @@ func TestInvalidRequestsAreDenied(t *testing.T) {
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_INVALID, Message: "node 9 is no member"}
 	}
-	code, _, talk := c.run(testContext(t), c.addresses(1), "remove", "9")
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "cannot remove node 9: node 9 is no member (nothing was changed)\nnext: `holdfast cluster status`")
+	c.fail(exit.Denied, "cannot remove node 9: node 9 is no member (nothing was changed)\nnext: `holdfast cluster status`",
+		c.addresses(1), "remove", "9")
 	require.Equal(t, 1, c.counted())
 	c.transfer = func(uint64) *kvpb.TransferLeaderResponse {
 		return &kvpb.TransferLeaderResponse{Code: kvpb.Code_INVALID, Message: "node 9 is no voter"}
 	}
-	code, _, talk = c.run(testContext(t), c.addresses(1), "transfer-leader", "9")
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "cannot transfer leadership: node 9 is no voter")
+	c.fail(exit.Denied, "cannot transfer leadership: node 9 is no voter", c.addresses(1), "transfer-leader", "9")
 }
 
 // CLUS-2: after --wait or an interruption the exit code is 5, and the message says what to do.
@@ -147,30 +140,24 @@ func TestTimeIsUp(t *testing.T) {
 func TestTransferLeader(t *testing.T) {
 	t.Parallel()
 	c := newFakeCluster(t, 3)
-	code, out, talk := c.run(testContext(t), c.addresses(2), "transfer-leader", "2")
-	require.Zero(t, code, talk)
+	out, _ := c.succeed(c.addresses(2), "transfer-leader", "2")
 	require.Equal(t, "Node 2 is now the leader.\n", out)
 	require.Equal(t, 1, c.counted())
-	code, out, talk = c.run(testContext(t), c.addresses(2), "json", "transfer-leader", "2")
-	require.Zero(t, code, talk)
+	out, _ = c.succeed(c.addresses(2), "json", "transfer-leader", "2")
 	require.JSONEq(t, `{"leader":2}`, out)
 	require.Equal(t, 1, c.counted(), "it leads already")
-	code, out, talk = c.run(testContext(t), c.addresses(1, 2, 3), "transfer-leader")
-	require.Zero(t, code, talk)
+	out, _ = c.succeed(c.addresses(1, 2, 3), "transfer-leader")
 	require.Equal(t, "Node 3 is now the leader.\n", out)
 
 	c.transfer = func(to uint64) *kvpb.TransferLeaderResponse {
 		c.transfer = nil
 		return &kvpb.TransferLeaderResponse{Code: kvpb.Code_UNAVAILABLE, Message: fmt.Sprintf("node %d did not take over", to)}
 	}
-	code, out, talk = c.run(testContext(t), c.addresses(3), "transfer-leader", "1")
-	require.Zero(t, code, talk)
+	out, _ = c.succeed(c.addresses(3), "transfer-leader", "1")
 	require.Equal(t, "Node 1 is now the leader.\n", out)
 
 	c.leader = 0
-	code, _, talk = c.run(testContext(t), c.addresses(1, 2, 3), "transfer-leader")
-	require.Equal(t, exit.NotApplied, code)
-	require.Contains(t, talk, "the cluster has no leader")
+	c.fail(exit.NotApplied, "the cluster has no leader", c.addresses(1, 2, 3), "transfer-leader")
 }
 
 // Mistakes on the command line are usage errors before anything is sent.

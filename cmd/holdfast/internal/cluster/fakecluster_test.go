@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
@@ -173,6 +174,23 @@ func (c *fakeCluster) run(ctx context.Context, endpoints []string, args ...strin
 	return testnode.Execute(ctx, "", args, func(s *style.Streams) *cobra.Command {
 		return (&commands{streams: s, format: &format, pause: time.Millisecond}).command(endpoints)
 	})
+}
+
+// succeed runs a command line that must succeed, and returns both outputs.
+func (c *fakeCluster) succeed(endpoints []string, args ...string) (out, talk string) {
+	c.t.Helper()
+	code, out, talk := c.run(testContext(c.t), endpoints, args...)
+	require.Zero(c.t, code, talk)
+	return out, talk
+}
+
+// fail runs a command line that must end with an exit code, and have says in its error output.
+func (c *fakeCluster) fail(want int, says string, endpoints []string, args ...string) (out, talk string) {
+	c.t.Helper()
+	code, out, talk := c.run(testContext(c.t), endpoints, args...)
+	require.Equal(c.t, want, code, talk)
+	require.Contains(c.t, talk, says)
+	return out, talk
 }
 
 // quick is an operator with short pauses.

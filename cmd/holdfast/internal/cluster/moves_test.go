@@ -26,26 +26,22 @@ func managed(c *fakeCluster) (actions []kvpb.NodeAction) {
 // one step per look.
 func TestDrainAndRemoveWaitUntilTheNodeIsEmpty(t *testing.T) {
 	c := newFakeShards(t, 4)
-	code, out, talk := c.run(testContext(t), c.addresses(3), "drain", "4")
-	require.Zero(t, code, talk)
+	out, talk := c.succeed(c.addresses(3), "drain", "4")
 	require.Equal(t, "Node 4 is drained: it no longer holds any replicas.\n", out)
 	require.Contains(t, talk, "node 4: 3 partitions left; 1.0 MiB of 4.0 MiB transferred; about 12s left\n")
 	require.Contains(t, talk, "node 4: 1 partition left")
 	require.False(t, c.shards.holds(4))
-	code, out, talk = c.run(testContext(t), c.addresses(3), "json", "drain", "4")
-	require.Zero(t, code, talk)
+	out, talk = c.succeed(c.addresses(3), "json", "drain", "4")
 	require.JSONEq(t, `{"done":true}`, out)
 	require.Empty(t, talk)
 
 	c = newFakeShards(t, 5)
-	code, out, talk = c.run(testContext(t), c.addresses(2), "remove", "1")
-	require.Zero(t, code, talk)
+	out, talk = c.succeed(c.addresses(2), "remove", "1")
 	require.Equal(t, "Node 1 is removed.\n", out)
 	require.Contains(t, talk, "node 1: 2 partitions and the metadata group left")
 	require.Equal(t, []kvpb.NodeAction{kvpb.NodeAction_DRAIN, kvpb.NodeAction_RETIRE}, managed(c))
 	for _, line := range []string{"remove 1", "remove 1 --force"} {
-		code, out, talk = c.run(testContext(t), c.addresses(2), strings.Fields(line)...)
-		require.Zero(t, code, talk)
+		out, talk = c.succeed(c.addresses(2), strings.Fields(line)...)
 		require.Equal(t, "Node 1 is removed.\n", out)
 		require.Empty(t, talk)
 	}
@@ -65,8 +61,7 @@ func TestRecordedChanges(t *testing.T) {
 		{"zone 2 rack-100%d", "Zone of node 2 set to rack-100%d.\n", &kvpb.ManageNodeRequest{Node: 2, Action: kvpb.NodeAction_SET_ZONE, Zone: "rack-100%d"}},
 	} {
 		for range 2 {
-			code, out, talk := c.run(testContext(t), c.addresses(2, 3), strings.Fields(x.line)...)
-			require.Zero(t, code, talk)
+			out, _ := c.succeed(c.addresses(2, 3), strings.Fields(x.line)...)
 			require.Equal(t, x.out, out)
 			got := c.shards.managed[len(c.shards.managed)-1]
 			require.Equal(t, x.want.String(), got.String())
@@ -108,12 +103,10 @@ func TestRejections(t *testing.T) {
 		}
 		return ""
 	}
-	code, _, talk := c.run(testContext(t), c.addresses(1), "remove", "4")
-	require.Zero(t, code, talk)
+	_, talk := c.succeed(c.addresses(1), "remove", "4")
 	require.Equal(t, 1, strings.Count(talk, "node 4 is empty, but cannot be removed yet: node 4 still holds partition 2"), talk)
 	c.shards.node(3).Alive = false
-	code, out, talk := c.run(testContext(t), c.addresses(1), "remove", "3", "--force")
-	require.Zero(t, code, talk)
+	out, _ := c.succeed(c.addresses(1), "remove", "3", "--force")
 	require.Equal(t, "Node 3 is removed.\n", out)
 	require.NotContains(t, managed(c)[2:], kvpb.NodeAction_DRAIN)
 }
@@ -145,9 +138,7 @@ func TestDrainThatDoesNotGetOn(t *testing.T) {
 			c.shards.node(4).State = "up"
 		}
 	}
-	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "4")
-	require.Equal(t, exit.Failure, code)
-	require.Contains(t, talk, "node 4 is no longer being drained: it was returned to service")
+	c.fail(exit.Failure, "node 4 is no longer being drained: it was returned to service", c.addresses(1), "drain", "4")
 }
 
 // CLUS-4: a drain continues while the driver is away or changes, and only the driver's word makes a
@@ -172,8 +163,7 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 			c.shards.groups[1].Leader = 2
 		}
 	}
-	code, _, talk := c.run(testContext(t), c.addresses(3), "drain", "4")
-	require.Zero(t, code, talk)
+	_, talk := c.succeed(c.addresses(3), "drain", "4")
 	require.Contains(t, talk, "nothing left; about 12s left; 1 group without a leader")
 	require.GreaterOrEqual(t, looks, 6)
 	require.False(t, c.shards.holds(4))
@@ -189,16 +179,13 @@ func TestNodesKeepWhatHasNoOtherPlace(t *testing.T) {
 	require.Contains(t, talk, "cannot remove node 3: it holds 4 partitions and the metadata group, and the replication factor is 3 and only 2 other nodes are available "+
 		"(nothing was changed)\nnext: add a node first")
 	require.Empty(t, managed(c))
-	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--wait", "50ms")
-	require.Equal(t, exit.Unknown, code)
-	require.Contains(t, talk, "node 3: 4 partitions and the metadata group left; waiting for another node: the replication factor is 3 and only 2 other nodes are available")
+	_, talk = c.fail(exit.Unknown, "node 3: 4 partitions and the metadata group left; waiting for another node: the replication factor is 3 and only 2 other nodes are available",
+		c.addresses(1), "drain", "3", "--wait", "50ms")
 	require.NotContains(t, talk, "warning")
-	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--force")
-	require.Zero(t, code, talk)
+	_, talk = c.succeed(c.addresses(1), "drain", "3", "--force")
 	require.Contains(t, talk, "warning: the replication factor is 3 and only 2 other nodes are available: partitions will have fewer replicas until another node joins\n")
 	require.False(t, c.shards.holds(3))
-	code, _, talk = c.run(testContext(t), c.addresses(1), "remove", "3")
-	require.Zero(t, code, talk)
+	c.succeed(c.addresses(1), "remove", "3")
 
 	c = newFakeShards(t, 4)
 	_, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--force")
@@ -216,24 +203,19 @@ func TestCommandsOfTheOtherKindOfCluster(t *testing.T) {
 		"promote 2":                "`holdfast cluster drain NODE`", "demote 2": "`holdfast cluster drain NODE`",
 		"priority 2 5": "leaders follow the placement", "transfer-leader": "leaders follow the placement", "transfer-leader 2": "leaders follow the placement",
 	} {
-		code, out, talk := c.run(testContext(t), c.addresses(1, 2), strings.Fields(line)...)
-		require.Equal(t, exit.Denied, code, talk)
-		require.Contains(t, talk, "sharded")
+		out, talk := c.fail(exit.Denied, "sharded", c.addresses(1, 2), strings.Fields(line)...)
 		require.Contains(t, talk, next, line)
 		require.Empty(t, out)
 	}
 	require.Zero(t, c.counted())
 	one := newFakeCluster(t, 1)
 	for _, line := range []string{"drain 1", "undrain 1", "weight 1 5", "zone 1 a"} {
-		code, _, talk := one.run(testContext(t), one.addresses(1), strings.Fields(line)...)
-		require.Equal(t, exit.Denied, code, talk)
-		require.Contains(t, talk, "this cluster is unsharded (nothing was changed)\nnext: `holdfast cluster status`")
+		one.fail(exit.Denied, "this cluster is unsharded (nothing was changed)\nnext: `holdfast cluster status`",
+			one.addresses(1), strings.Fields(line)...)
 	}
 	sharded := one.start(4)
 	sharded.status = func() *kvpb.NodeStatus { return &kvpb.NodeStatus{Node: 4, Cluster: 7, Store: 1, Sharded: true} }
-	code, _, talk := one.run(testContext(t), one.addresses(1), "add", "4="+sharded.address)
-	require.Equal(t, exit.Denied, code)
-	require.Contains(t, talk, "--partitions 0")
+	one.fail(exit.Denied, "--partitions 0", one.addresses(1), "add", "4="+sharded.address)
 	require.Zero(t, one.counted())
 }
 
@@ -259,8 +241,7 @@ func TestWatchEndsWhenAllIsAtRest(t *testing.T) {
 	for _, form := range [][]string{{}, {"json"}} {
 		c := newFakeShards(t, 4)
 		c.shards.node(4).State = "draining"
-		code, out, talk := c.run(testContext(t), c.addresses(2), append(form, "rebalance", "--watch")...)
-		require.Zero(t, code, talk)
+		out, talk := c.succeed(c.addresses(2), append(form, "rebalance", "--watch")...)
 		require.Empty(t, talk)
 		lines := strings.Split(strings.TrimSpace(out), "\n")
 		require.Greater(t, len(lines), 2)

@@ -177,30 +177,25 @@ func TestShowingAsksTheDriver(t *testing.T) {
 	c := newFakeShards(t, 4)
 	for _, command := range []string{"nodes", "partitions", "balance", "ring", "rebalance"} {
 		for _, endpoints := range [][]string{c.addresses(1), c.addresses(3), append([]string{testport.Address(t)}, c.addresses(2, 3)...)} {
-			code, out, talk := c.run(testContext(t), endpoints, command)
-			require.Zero(t, code, talk)
+			out, talk := c.succeed(endpoints, command)
 			require.Empty(t, talk)
 			require.NotContains(t, out, "?")
 			require.NotContains(t, out, "unknown")
-			code, out, _ = c.run(testContext(t), endpoints, "json", command)
+			code, out, _ := c.run(testContext(t), endpoints, "json", command)
 			require.Zero(t, code)
 			require.True(t, json.Valid([]byte(out)), out)
 		}
 	}
 	c.leader = 0
-	code, out, talk := c.run(testContext(t), c.addresses(3), "nodes")
-	require.Zero(t, code)
+	out, talk := c.succeed(c.addresses(3), "nodes")
 	require.Equal(t, "warning: "+noDriver+"\n", talk)
 	require.Contains(t, out, "?")
-	code, _, talk = c.run(testContext(t), []string{testport.Address(t)}, "balance")
-	require.Equal(t, exit.NotApplied, code)
-	require.Contains(t, talk, "no node reports the placement: 127.0.0.1:")
+	_, talk = c.fail(exit.NotApplied, "no node reports the placement: 127.0.0.1:", []string{testport.Address(t)}, "balance")
 	require.Contains(t, talk, "connection refused\nnext: ")
 	one := newFakeCluster(t, 1)
 	for _, command := range []string{"nodes", "partitions", "ring", "rebalance", "rebalance --watch"} {
-		code, _, talk = one.run(testContext(t), one.addresses(1), strings.Fields(command)...)
-		require.Equal(t, exit.Denied, code)
-		require.Contains(t, talk, "cluster mine is unsharded\nnext: `holdfast cluster status`")
+		one.fail(exit.Denied, "cluster mine is unsharded\nnext: `holdfast cluster status`",
+			one.addresses(1), strings.Fields(command)...)
 	}
 }
 

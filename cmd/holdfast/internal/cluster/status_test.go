@@ -139,20 +139,15 @@ func TestStatusAsksTheLeaderOfTheHighestTerm(t *testing.T) {
 	c.nodes[2].status = func() *kvpb.NodeStatus {
 		return &kvpb.NodeStatus{Node: 2, Groups: []*kvpb.GroupStatus{{Role: "leader", Term: 2}}}
 	}
-	code, out, talk := c.run(testContext(t), c.addresses(2, 1), "json", "status")
-	require.Zero(t, code, talk)
+	out, _ := c.succeed(c.addresses(2, 1), "json", "status")
 	var m Members
 	require.NoError(t, json.Unmarshal([]byte(out), &m))
 	require.Equal(t, uint64(1), m.Leader)
 	require.Equal(t, uint64(3), m.Term)
-	code, out, _ = c.run(testContext(t), c.addresses(1), "status")
+	code, out, _ := c.run(testContext(t), c.addresses(1), "status")
 	require.Zero(t, code)
 	require.Contains(t, out, "cluster mine, term 3")
 	c.leader = 0
-	code, _, talk = c.run(testContext(t), c.addresses(1), "status")
-	require.Equal(t, exit.NotApplied, code)
-	require.Contains(t, talk, "the cluster has no leader\nnext: ")
-	code, _, talk = c.run(testContext(t), []string{testport.Address(t)}, "status")
-	require.Equal(t, exit.NotApplied, code)
-	require.Contains(t, talk, "no node answered")
+	c.fail(exit.NotApplied, "the cluster has no leader\nnext: ", c.addresses(1), "status")
+	c.fail(exit.NotApplied, "no node answered", []string{testport.Address(t)}, "status")
 }

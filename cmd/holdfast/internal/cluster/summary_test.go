@@ -71,8 +71,7 @@ func TestSummaryHasTheProblemsFirst(t *testing.T) {
 // still shows what is known.
 func TestStatusOfAClusterWithPartitions(t *testing.T) {
 	c := newFakeShards(t, 3)
-	code, out, talk := c.run(testContext(t), c.addresses(2), "status")
-	require.Zero(t, code, talk)
+	out, _ := c.succeed(c.addresses(2), "status")
 	require.Equal(t, "cluster mine: 3 nodes, 4 partitions, 3 replicas each\nhealth      ok: any one node can fail\nnodes       3 up\npartitions  4 ok\nmoving      none\nmetadata    nodes 2 3 1, leader 1: ok (table version 5)\n", out)
 	_, out, _ = c.run(testContext(t), c.addresses(2), "json", "status")
 	var sum Summary
@@ -82,9 +81,7 @@ func TestStatusOfAClusterWithPartitions(t *testing.T) {
 	require.Equal(t, uint64(1), sum.Driver)
 	require.Len(t, sum.Nodes, 3)
 	c.leader = 0
-	code, out, talk = c.run(testContext(t), c.addresses(2), "status")
-	require.Equal(t, exit.NotApplied, code)
-	require.Contains(t, talk, "the metadata group has no leader\nnext: ")
+	out, _ = c.fail(exit.NotApplied, "the metadata group has no leader\nnext: ", c.addresses(2), "status")
 	require.Contains(t, out, "problem     "+noDriver+"\nnodes       3 up\nmetadata    nodes 2 3 1")
 }
 
@@ -100,9 +97,8 @@ func TestHealthIsWhatLeadersHearBack(t *testing.T) {
 	}
 	c.shards.unreachable = []uint64{2}
 	for _, command := range []string{"status", "nodes", "partitions"} {
-		code, _, talk := c.run(testContext(t), c.addresses(2), command)
-		require.Zero(t, code, talk)
-		code, _, _ = c.run(testContext(t), c.addresses(2), command, "--exit-code")
+		c.succeed(c.addresses(2), command)
+		code, _, _ := c.run(testContext(t), c.addresses(2), command, "--exit-code")
 		require.Equal(t, exit.Unhealthy, code)
 	}
 	_, out, _ := c.run(testContext(t), c.addresses(2), "status")
