@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
@@ -91,7 +92,11 @@ func TestRangesAreDeletedAtomically(t *testing.T) {
 func TestAHundredThousandKeysAreDeletedAtomically(t *testing.T) {
 	t.Parallel()
 	c, _ := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 2 })
-	requireAtomicDelete(t, c.patientClient(), "k", 100_000)
+	keys := 100_000
+	if race.Enabled { // Pebble then records a stack trace for each read.
+		keys = 5_000
+	}
+	requireAtomicDelete(t, c.patientClient(), "k", keys)
 }
 
 // The limit applies to all partitions together. No way of deleting all keys ends a lease or a lock.

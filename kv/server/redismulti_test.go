@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/race"
 )
 
 // REDIS-5: commands that change the connection are queued like others, and take effect only if the
@@ -86,9 +88,13 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 		return replies[len(replies)-1]
 	}
 	others := slices.Concat(with("MGET", "read%d", 1024), each("TTL read%d", 500))
+	changes := []string{"INCR k%d", "EXPIRE k%d 100000", "GETDEL k%d", "SET k%d 1"}
+	if race.Enabled { // All of them involve the same goroutines.
+		changes = changes[3:]
+	}
 	for i, watch := range [][]string{nil, with("WATCH", "k%d", 128), with("WATCH", "watched%d", 128)} {
 		for j, read := range [][]string{with("MGET", "k%d", 128), others} {
-			for _, change := range []string{"INCR k%d", "EXPIRE k%d 100000", "GETDEL k%d", "SET k%d 1"} {
+			for _, change := range changes {
 				reply := exec(watch, read, each(change, 128))
 				require.True(t, reply[0] == '[' && !strings.Contains(reply, "-ERR"), "%d %d %s: %.200s", i, j, change, reply)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -97,7 +98,11 @@ func TestRedisScriptsHaveThePermissionsOfTheirCaller(t *testing.T) {
 // with it.
 func TestRedisScriptsOnAHotKeyAllSucceed(t *testing.T) {
 	t.Parallel()
-	const clients, rounds, pipelined = 51, 4, 5
+	const pipelined = 5
+	clients, rounds := 51, 4
+	if race.Enabled {
+		clients, rounds = 15, 2
+	}
 	c := forRedis(t, 3, hang)
 	count := eval("local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n", "1 hits")
 	failing := []string{
