@@ -67,6 +67,15 @@ func (s Section[T]) Cuts() []Edit {
 	return []Edit{{"drop " + s.Noun + " items", s.Len, s.Delete}}
 }
 
+// EditEach returns an edit that changes each of the items that it is applied to.
+func (s Section[T]) EditEach(name string, change func(*T)) Edit {
+	return Edit{Name: name, Items: s.Len, Apply: func(p *Plan, from, to int) {
+		for i := from; i < to; i++ {
+			change(&s.Of(p)[i])
+		}
+	}}
+}
+
 // Len returns the number of items in a plan.
 func (s Section[T]) Len(p *Plan) int { return len(s.Of(p)) }
 

@@ -263,17 +263,10 @@ func (d *drawing) session(c *Call) {
 
 // Simplifications implements plan.Simplifier.
 func (w definition) Simplifications() []plan.Edit {
-	each := func(name string, edit func(*Call)) plan.Edit {
-		return plan.Edit{Name: name, Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				edit(&w.Of(p)[i])
-			}
-		}}
-	}
 	return []plan.Edit{
-		each("fewer bulk requests", func(c *Call) { c.Count = (c.Count + 1) / 2 }),
-		each("fewer bulk keys", func(c *Call) { c.Keys = c.Keys[:(len(c.Keys)+1)/2] }),
-		each("small bulk values", func(c *Call) { c.Size = min(c.Size, minSize) }),
+		w.EditEach("fewer bulk requests", func(c *Call) { c.Count = (c.Count + 1) / 2 }),
+		w.EditEach("fewer bulk keys", func(c *Call) { c.Keys = c.Keys[:(len(c.Keys)+1)/2] }),
+		w.EditEach("small bulk values", func(c *Call) { c.Size = min(c.Size, minSize) }),
 	}
 }
 

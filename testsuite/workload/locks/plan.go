@@ -219,13 +219,10 @@ func (w definition) Cuts() []plan.Edit {
 
 // Simplifications implements plan.Simplifier.
 func (w definition) Simplifications() []plan.Edit {
-	return []plan.Edit{{Name: "plain lock clients", Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
-		for i := from; i < to; i++ {
-			c := &w.Of(p)[i]
-			c.At, c.Pause, c.GiveUp, c.WriteEvery, c.StopEvery, c.EvictEvery, c.Keys, c.Drift = 0, 0, 0, 0, 0, 0, 0, 0
-			c.Lookahead, c.OldNodes, c.ReadsHolder, c.EvictsInTxn = 0, 0, false, false
-		}
-	}}}
+	return []plan.Edit{w.EditEach("plain lock clients", func(c *Client) {
+		c.At, c.Pause, c.GiveUp, c.WriteEvery, c.StopEvery, c.EvictEvery, c.Keys, c.Drift = 0, 0, 0, 0, 0, 0, 0, 0
+		c.Lookahead, c.OldNodes, c.ReadsHolder, c.EvictsInTxn = 0, 0, false, false
+	})}
 }
 
 // Round implements plan.Rounder.

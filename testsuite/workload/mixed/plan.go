@@ -278,23 +278,16 @@ func (w definition) Prefix(p *plan.Plan, prefix string) {
 
 // Simplifications implements plan.Simplifier. The shrinker discards edits that make a plan invalid.
 func (w definition) Simplifications() []plan.Edit {
-	edit := func(name string, change func(*Call)) plan.Edit {
-		return plan.Edit{Name: name, Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				change(&w.Of(p)[i])
-			}
-		}}
-	}
 	return []plan.Edit{
-		edit("plain mixed calls", func(c *Call) {
+		w.EditEach("plain mixed calls", func(c *Call) {
 			c.Read, c.NoSession, c.Abort, c.Lock, c.UnlockEarly, c.ResumeEvery, c.Pause = "", false, false, "", false, 0, 0
 		}),
-		edit("drop the last step of mixed calls", func(c *Call) {
+		w.EditEach("drop the last step of mixed calls", func(c *Call) {
 			if n := len(c.Steps); n > 1 {
 				c.Steps = c.Steps[:n-1]
 			}
 		}),
-		edit("drop the first step of mixed calls", func(c *Call) {
+		w.EditEach("drop the first step of mixed calls", func(c *Call) {
 			if len(c.Steps) > 1 {
 				c.Steps = c.Steps[1:]
 			}

@@ -185,20 +185,13 @@ func (w definition) RecoveryTime(p *plan.Plan) (d time.Duration) {
 
 // Simplifications implements plan.Simplifier.
 func (w definition) Simplifications() []plan.Edit {
-	edit := func(name string, change func(*Call)) plan.Edit {
-		return plan.Edit{Name: name, Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				change(&w.Of(p)[i])
-			}
-		}}
-	}
 	return []plan.Edit{
-		edit("plain lists", func(c *Call) {
+		w.EditEach("plain lists", func(c *Call) {
 			for i, s := range c.Steps {
 				c.Steps[i] = Step{Op: s.Op, Key: s.Key, Prefix: s.Prefix, From: s.From, To: s.To}
 			}
 		}),
-		edit("drop the last step of range calls", func(c *Call) { c.Steps = c.Steps[:max(1, len(c.Steps)-1)] }),
-		edit("drop the first step of range calls", func(c *Call) { c.Steps = c.Steps[min(1, len(c.Steps)-1):] }),
+		w.EditEach("drop the last step of range calls", func(c *Call) { c.Steps = c.Steps[:max(1, len(c.Steps)-1)] }),
+		w.EditEach("drop the first step of range calls", func(c *Call) { c.Steps = c.Steps[min(1, len(c.Steps)-1):] }),
 	}
 }
