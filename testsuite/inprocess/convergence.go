@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/events"
-	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
@@ -21,18 +21,20 @@ import (
 type convergence struct {
 	run *Run
 
-	mu sync.Mutex
-	// hashes has the state hash by applied index, and leaders has the leader by term.
-	hashes, leaders map[position]uint64
+	mu       sync.Mutex
+	hashes   *oracle.StateHash
+	election *oracle.ElectionSafety
+	// led has the terms in which a leader was seen.
+	led map[position]bool
 	// roles has the last role by node.
 	roles map[position]string
 }
 
-// position is an index, a term or a node in a group.
+// position is a term or a node in a group.
 type position struct{ group, at uint64 }
 
 func newConvergence(r *Run) *Activity {
-	c := &convergence{run: r, hashes: map[position]uint64{}, leaders: map[position]uint64{}, roles: map[position]string{}}
+	c := &convergence{run: r, hashes: oracle.NewStateHash(), election: oracle.NewElectionSafety(), led: map[position]bool{}, roles: map[position]string{}}
 	return &Activity{
 		Monitor: func(ctx context.Context) {
 			for sleep.For(ctx, r.Plan.Settings.ElectionTimeout) {
@@ -65,18 +67,17 @@ func (c *convergence) note(node uint64, g *kvpb.GroupStatus) {
 		r.event(events.Event{Kind: events.Role, Node: int(node), Group: g.Group, Term: g.Term, Name: g.Role})
 	}
 	if term := (position{g.Group, g.Term}); g.Role == raft.Leader.String() {
-		if other, known := c.leaders[term]; !known {
-			c.leaders[term] = g.Replica
+		if !c.led[term] {
+			c.led[term] = true
 			r.Count("leaders seen", 1)
-		} else if other != g.Replica {
-			r.Report(verdict.Violationf(OracleElectionSafety, "two-leaders", "term %d has the leaders %d and %d", g.Term, other, g.Replica).On(g.Group, node))
+		}
+		// Leaders are told apart by replica, since a node that loses its disk gets a new one.
+		if v := c.election.ObserveLeader(oracle.Replica{Group: g.Group, Node: g.Replica}, g.Term); v != nil {
+			r.Report(v.On(g.Group, node))
 		}
 	}
-	index := position{g.Group, g.Applied}
-	if other, known := c.hashes[index]; !known {
-		c.hashes[index] = g.Hash
-	} else if other != g.Hash {
-		r.Report(verdict.Violationf(OracleStateHash, "differs", "the state at index %d has the hashes %x and %x", g.Applied, other, g.Hash).On(g.Group, node))
+	if v := c.hashes.ObserveStateHash(oracle.Replica{Group: g.Group, Node: node}, g.Applied, g.Hash); v != nil {
+		r.Report(v)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // logCheck watches the records that logs report as durable. Entries with the same index and term
@@ -113,7 +114,7 @@ func (o *logObserver) Written(group raft.GroupID, id raft.ReplicaID, p *raft.Per
 		}
 		at, sum := entryID{group, e.Index, e.Term}, xxhash.Sum64(e.Data)
 		if first, known := o.entries[at]; known && first != sum {
-			o.process.node.violate(OracleLogMatching, "entry", "has written entry %d of term %d in group %d with other content than an earlier write", e.Index, e.Term, group)
+			o.process.node.violate(oracle.OracleLogMatching, "entry", "has written entry %d of term %d in group %d with other content than an earlier write", e.Index, e.Term, group)
 		}
 		o.entries[at] = sum
 	}
@@ -136,11 +137,11 @@ func (o *logObserver) Observe(e raft.Event) {
 	o.run.Count("recoveries checked", 1)
 	switch got, group := e.Restored.HardState, o.replica.group; {
 	case got.Term < d.Term:
-		n.violate(OracleRecovery, "term", "restarts in term %d of group %d, but term %d was durable", got.Term, group, d.Term)
+		n.violate(oracle.OracleRecovery, "term", "restarts in term %d of group %d, but term %d was durable", got.Term, group, d.Term)
 	case got.Term > d.Term:
 	case d.Vote != 0 && got.Vote != d.Vote:
-		n.violate(OracleRecovery, "vote", "has lost its vote for %d in term %d of group %d", d.Vote, d.Term, group)
+		n.violate(oracle.OracleRecovery, "vote", "has lost its vote for %d in term %d of group %d", d.Vote, d.Term, group)
 	case e.Restored.LastIndex < d.last:
-		n.violate(OracleRecovery, "entries", "restarts with %d entries in group %d, but %d were durable", e.Restored.LastIndex, group, d.last)
+		n.violate(oracle.OracleRecovery, "entries", "restarts with %d entries in group %d, but %d were durable", e.Restored.LastIndex, group, d.last)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
@@ -76,7 +77,7 @@ func newLostMajority(r *Run) *Activity {
 }
 
 func (l *lostMajority) violate(aspect, format string, args ...any) {
-	l.run.Report(verdict.Violationf(OracleRecovery, aspect, format, args...))
+	l.run.Report(verdict.Violationf(oracle.OracleRecovery, aspect, format, args...))
 }
 
 func (l *lostMajority) play(ctx context.Context) (err error) {

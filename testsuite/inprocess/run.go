@@ -18,7 +18,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
-// The oracles of this package. Those that the simulation has too have the same names there.
+// The oracles of this package, which also uses some of package oracle. Those that the simulation
+// has too have the same names there.
 const (
 	// OracleCrash and OracleNodeFailure require that nodes do not panic, stop without cause, or
 	// fail to start.
@@ -26,13 +27,6 @@ const (
 	OracleNodeFailure = "node-failure"
 	// OracleShutdown requires that nodes and clients stop in time, and release everything.
 	OracleShutdown = "shutdown"
-	// OracleStateHash and OracleElectionSafety check the statuses that nodes report.
-	OracleStateHash      = "state-hash"
-	OracleElectionSafety = "election-safety"
-	// OracleLogMatching and OracleRecovery check what nodes write to their logs, and what they find
-	// there after a restart.
-	OracleLogMatching = "log-matching"
-	OracleRecovery    = "recovery"
 )
 
 // Run is a run in progress. Activities use it to reach the cluster and to report what they find.
