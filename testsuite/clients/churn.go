@@ -79,7 +79,7 @@ func (d *churnDriver) start() {
 // some time before healing.
 func (d *churnDriver) transient(i int) {
 	s := d.stream("churn/transient", i)
-	a, key := d.actor(1+s.IntN(d.plan.Clients)), fmt.Appendf(nil, "%stransient-%d", churnPrefix, i)
+	a, key := d.anyActor(s), fmt.Appendf(nil, "%stransient-%d", churnPrefix, i)
 	a.do(s, client.Op{Kind: client.KindPut, Key: key, Value: churnValue(s)})
 	ctx, cancel := a.context(s)
 	a.scan(ctx, s, client.Op{Kind: client.KindScan, Prefix: key})
@@ -94,10 +94,10 @@ func (d *churnDriver) transient(i int) {
 func (d *churnDriver) forward(i int) {
 	const perNode = 3
 	s := d.stream("churn/forward", i)
-	a := d.actor(1 + s.IntN(d.plan.Clients))
+	a := d.anyActor(s)
 	var wg sync.WaitGroup
 	for n := range perNode * d.plan.Nodes {
-		f, s := grpcFront{a, 1 + n%d.plan.Nodes}, rand.New(rand.NewPCG(s.Uint64(), 0))
+		f, s := grpcFront{a, 1 + n%d.plan.Nodes}, fork(s)
 		wg.Go(func() {
 			sleep.For(d.ctx, plan.Between(s, 0, 3*d.writeTime()))
 			op := client.Op{Kind: client.KindPutIfAbsent, Key: fmt.Appendf(nil, "forwarded/%x", s.Uint64()), Value: churnValue(s)[:16], NoSession: true}
@@ -114,7 +114,7 @@ func (d *churnDriver) forward(i int) {
 // burst lets several workers of one client use one key through one front end.
 func (d *churnDriver) burst(s *rand.Rand) {
 	const operations = 12
-	a, node := d.actor(1+s.IntN(d.plan.Clients)), 1+s.IntN(d.plan.Nodes)
+	a, node := d.anyActor(s), 1+s.IntN(d.plan.Nodes)
 	fronts := []frontEnd{goFront{a}}
 	if d.cfg.DialGRPC != nil {
 		fronts = append(fronts, grpcFront{a, node}, storeFront{a, node})
@@ -129,7 +129,7 @@ func (d *churnDriver) burst(s *rand.Rand) {
 	}
 	var wg sync.WaitGroup
 	for range workers {
-		s := rand.New(rand.NewPCG(s.Uint64(), 0))
+		s := fork(s)
 		wg.Go(func() {
 			for n := operations / workers; n > 0 && d.ctx.Err() == nil; n-- {
 				op := plan.Pick(s, kinds...)(s, f, key)

@@ -72,10 +72,7 @@ func (d *counterDriver) finish(ctx context.Context) error {
 		err := insist(ctx, fmt.Sprintf("the final increment of %q", inc.Key), func(int) error {
 			op := client.Op{Kind: client.KindIncrement, Key: []byte(inc.Key)}
 			got := d.record(counters.Result{Increment: inc, Final: true}, func() reply { return d.actor(inc.Client).attempt(ctx, op) })
-			if needsUpgrade(got.err) {
-				return nil
-			}
-			return got.err
+			return unlessTooOld(got.err)
 		})
 		if err != nil {
 			return err
@@ -90,6 +87,14 @@ func (d *counterDriver) check() {
 	acknowledged, violation := counters.Check(d.results)
 	d.count("increments acknowledged", int(acknowledged))
 	d.report(violation)
+}
+
+// unlessTooOld returns err, or nil if the cluster's feature level does not allow the request.
+func unlessTooOld(err error) error {
+	if needsUpgrade(err) {
+		return nil
+	}
+	return err
 }
 
 // needsUpgrade reports whether a request was rejected because the cluster's feature level is too

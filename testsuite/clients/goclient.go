@@ -132,10 +132,10 @@ func keysOf(items []client.Item) (keys [][]byte) {
 // replyOf returns a function that converts the results of a call that executed op.
 func (f goFront) replyOf(op *client.Op) func(client.Result, error) reply {
 	return func(res client.Result, err error) reply {
+		got := f.goReply(res, err)
 		if err == nil {
-			return reply{Result: res, outcome: history.OK}
+			return got
 		}
-		got := failure(f.outcomeOf(err), err)
 		// A condition goes through the log like a write, so only gets and scans count as reads.
 		notGet := func(it client.Item) bool { return it.Kind != client.KindGet }
 		if got.outcome == history.Unknown && !slices.ContainsFunc(itemsOf(op), notGet) {
@@ -155,17 +155,25 @@ func (f goFront) replyOf(op *client.Op) func(client.Result, error) reply {
 	}
 }
 
+// goReply converts the results of a call of the Go client.
+func (a *actor) goReply(res client.Result, err error) reply {
+	if err != nil {
+		return failure(a.outcomeOf(err), err)
+	}
+	return reply{Result: res, outcome: history.OK}
+}
+
 // outcomeOf classifies an error of the Go client (REAL-3). Applications may use either its Outcome
 // or errors.Is, so the two must agree.
-func (f goFront) outcomeOf(err error) history.Outcome {
+func (a *actor) outcomeOf(err error) history.Outcome {
 	var e *client.Error
 	if !errors.As(err, &e) || e.Outcome == client.OK {
-		f.run.violate(OracleOutcomes, "no-outcome", "client %d got an error without an outcome: %v", f.number, err)
+		a.run.violate(OracleOutcomes, "no-outcome", "client %d got an error without an outcome: %v", a.number, err)
 		return history.Unknown
 	}
 	unknown, notApplied := errors.Is(err, client.ErrOutcomeUnknown), errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrInvalid)
 	if unknown != (e.Outcome == client.Unknown) || unknown && notApplied {
-		f.run.violate(OracleOutcomes, "contradiction", "client %d got an error with the outcome %s that matches the wrong sentinel errors: %v", f.number, e.Outcome, err)
+		a.run.violate(OracleOutcomes, "contradiction", "client %d got an error with the outcome %s that matches the wrong sentinel errors: %v", a.number, e.Outcome, err)
 	}
 	return outcomes[e.Outcome]
 }

@@ -98,7 +98,7 @@ func (h *hotspot) run(ctx context.Context, rounds int) {
 
 // work makes calls on a connection of its own, until one of them fails.
 func (h *hotspot) work(ctx context.Context, s *rand.Rand, rounds int, outsider bool) {
-	a := h.actor(1 + s.IntN(h.plan.Clients))
+	a := h.anyActor(s)
 	ctx, cancel := context.WithTimeout(ctx, 2*a.config.RequestTimeout)
 	defer cancel()
 	conn, err := a.redis.dial(ctx, h.node)

@@ -42,7 +42,7 @@ type tally struct {
 // Call it after Finish, in a healthy cluster.
 func (r *Run) Interrupt(ctx context.Context, s *rand.Rand, o Outage) error {
 	const writers = 6
-	a := r.actor(1 + s.IntN(r.plan.Clients))
+	a := r.anyActor(s)
 	var tallies []*tally
 	for i, f := range []frontEnd{redisFront{a, o.Node}, redisFront{a, o.Node}, grpcFront{a, o.Node}, storeFront{a, o.Node}} {
 		tallies = append(tallies, &tally{front: f, pipelined: i == 0, key: fmt.Appendf(nil, "interrupted/%x", s.Uint64())})
@@ -51,7 +51,7 @@ func (r *Run) Interrupt(ctx context.Context, s *rand.Rand, o Outage) error {
 	var stop atomic.Bool
 	for _, t := range tallies {
 		for range writers {
-			s := rand.New(rand.NewPCG(s.Uint64(), 0))
+			s := fork(s)
 			started.Add(1)
 			ended.Go(func() {
 				ok := t.increment(ctx, s, a) // this opens the connections

@@ -76,10 +76,7 @@ const (
 func (d *lockDriver) finish(ctx context.Context) error {
 	return inParallel(d.clients, func(l *lockClient) error {
 		return insist(ctx, fmt.Sprintf("client %d's last acquisition of lock %q", l.number, l.Name), func(int) error {
-			if err := l.acquire(ctx, true); !needsUpgrade(err) {
-				return err
-			}
-			return nil
+			return unlessTooOld(l.acquire(ctx, true))
 		})
 	})
 }

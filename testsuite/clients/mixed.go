@@ -69,18 +69,12 @@ func (d *mixedDriver) start() {
 
 // finish reads all keys atomically.
 func (d *mixedDriver) finish(ctx context.Context) error {
-	op := client.Op{Kind: client.KindBatch}
-	for _, key := range mixed.Keys(d.calls) {
-		op.Items = append(op.Items, client.Item{Kind: client.KindGet, Key: []byte(key)})
-	}
+	op := client.Op{Kind: client.KindBatch, Items: getsOf(mixed.Keys(d.calls))}
 	if len(op.Items) == 0 {
 		return nil
 	}
 	return insist(ctx, "the final read of the mixed keys", func(int) error {
-		if err := d.actor(1).attempt(ctx, op).err; !needsUpgrade(err) {
-			return err
-		}
-		return nil
+		return unlessTooOld(d.actor(1).attempt(ctx, op).err)
 	})
 }
 

@@ -41,14 +41,11 @@ func (a *actor) drawRangeDelete(s *rand.Rand) rangeDelete {
 			if asked {
 				call = a.client().DeleteRangeInSteps
 			}
-			switch deleted, err := call(ctx, r); {
-			case err == nil:
-				return reply{Result: client.Result{Count: deleted}, outcome: history.OK}
-			case d.inSteps:
+			deleted, err := call(ctx, r)
+			if err != nil && d.inSteps {
 				return failure(history.Unknown, err)
-			default:
-				return failure(goFront{a}.outcomeOf(err), err)
 			}
+			return a.goReply(client.Result{Count: deleted}, err)
 		})
 	}
 	return d

@@ -91,7 +91,7 @@ var doomedNames = []string{
 // fillAndDelete stops after the first call whose outcome is unknown.
 func (p *doomed) fillAndDelete(s *rand.Rand, size int) {
 	const deletes = 3
-	a := p.actor(1 + s.IntN(p.plan.Clients))
+	a := p.anyActor(s)
 	var keys []string
 	for _, name := range doomedNames {
 		keys = append(keys, p.prefix+name)
@@ -171,13 +171,13 @@ func (p *doomed) change(s *rand.Rand, next keySet, inSteps bool, call func(conte
 	p.statesMu.Unlock()
 	var lists sync.WaitGroup
 	for range 2 {
-		s := rand.New(rand.NewPCG(s.Uint64(), 0))
+		s := fork(s)
 		lists.Go(func() {
 			sleep.For(p.ctx, time.Duration(s.Float64()*3*float64(p.writeTime())))
 			p.list(s)
 		})
 	}
-	ctx, cancel := p.actor(1 + s.IntN(p.plan.Clients)).context(s)
+	ctx, cancel := p.anyActor(s).context(s)
 	stop := context.AfterFunc(p.ctx, cancel)
 	got := call(ctx)
 	stop()
@@ -200,7 +200,7 @@ const intruderSuffix = "+"
 
 // list requires that the prefix is in one of the possible states. It returns the intruders.
 func (p *doomed) list(s *rand.Rand) (intruders keySet, listed bool) {
-	a := p.actor(1 + s.IntN(p.plan.Clients))
+	a := p.anyActor(s)
 	ctx, cancel := context.WithTimeout(p.ctx, a.config.RequestTimeout)
 	defer cancel()
 	got := a.list(ctx, a.pick(s), client.ListSpec{Prefix: []byte(p.prefix), KeysOnly: true}, nil)
@@ -298,7 +298,7 @@ func (p *doomed) intrude(s *rand.Rand, r *client.ListSpec, keys []string) *intru
 	if !selects(r, in.key) {
 		return nil
 	}
-	delay, s := time.Duration(s.Float64()*2*float64(p.writeTime())), rand.New(rand.NewPCG(s.Uint64(), 0))
+	delay, s := time.Duration(s.Float64()*2*float64(p.writeTime())), fork(s)
 	p.background.Go(func() {
 		sleep.For(p.ctx, delay)
 		in.outcome <- p.unrecorded(s, client.Op{Kind: client.KindPut, Key: []byte(in.key), Value: []byte("1")})
@@ -320,7 +320,7 @@ func (p *doomed) evict(s *rand.Rand, key string, inserted history.Outcome) bool 
 
 // unrecorded executes an operation without the ledger.
 func (p *doomed) unrecorded(s *rand.Rand, op client.Op) history.Outcome {
-	a := p.actor(1 + s.IntN(p.plan.Clients))
+	a := p.anyActor(s)
 	ctx, cancel := context.WithTimeout(p.ctx, a.config.RequestTimeout)
 	defer cancel()
 	return goFront{a}.do(ctx, s, &op).outcome

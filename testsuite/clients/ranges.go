@@ -56,10 +56,7 @@ func (d *rangeDriver) finish(ctx context.Context) error {
 		a := d.actor(c.Client)
 		ctx, cancel := context.WithTimeout(ctx, a.config.RequestTimeout)
 		defer cancel()
-		if err := d.list(ctx, a, goFront{a}, c).err; !needsUpgrade(err) {
-			return err
-		}
-		return nil
+		return unlessTooOld(d.list(ctx, a, goFront{a}, c).err)
 	})
 }
 
@@ -112,13 +109,7 @@ func (d *rangeDriver) list(ctx context.Context, a *actor, f frontEnd, c *ranges.
 // result shows of some keys.
 func (a *actor) list(ctx context.Context, f frontEnd, spec client.ListSpec, keys []string) reply {
 	read := ledger.Read{By: fmt.Sprintf("a list of client %d", a.number), Call: a.run.ledger.Now(), Atomic: true}
-	name, list := "Client.List", func() reply {
-		res, err := a.client().List(ctx, spec)
-		if err != nil {
-			return failure(goFront{a}.outcomeOf(err), err)
-		}
-		return reply{Result: res, outcome: history.OK}
-	}
+	name, list := "Client.List", func() reply { return a.goReply(a.client().List(ctx, spec)) }
 	if store, isStore := f.(storeFront); isStore && spec.MaxBytes == 0 {
 		name, list = "Store.List", func() reply { return store.list(ctx, &spec, nil) }
 	}

@@ -85,7 +85,7 @@ func everyEffect(s *rand.Rand, keys [2]string) (script [][]command) {
 
 // execute sends one pipeline, and compares its replies up to the first unknown outcome.
 func (d scriptDriver) execute(s *rand.Rand, draw pipeline) {
-	f := redisFront{d.actor(1 + s.IntN(d.plan.Clients)), 1 + s.IntN(d.plan.Nodes)}
+	f := redisFront{d.anyActor(s), 1 + s.IntN(d.plan.Nodes)}
 	ctx, cancel := f.context(s)
 	defer cancel()
 	prefix := fmt.Sprintf("script/%x/", s.Uint64())

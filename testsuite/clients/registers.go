@@ -51,16 +51,33 @@ var registerKinds = map[history.Kind]core.Kind{
 	history.CASVersion: client.KindCASVersion, history.CASValue: client.KindCASValue, history.PutIfAbsent: client.KindPutIfAbsent,
 }
 
+// RegisterOp returns the client's operation for an operation on a register.
+func RegisterOp(in *history.Input, follower, noSession bool) client.Op {
+	return client.Op{
+		Kind: registerKinds[in.Kind], Key: []byte(in.Key), Value: []byte(in.Value), ExpectVersion: in.ExpectVersion,
+		ExpectValue: []byte(in.ExpectValue), Stale: in.Stale, Follower: follower, NoSession: noSession,
+	}
+}
+
+// MultiKeyOp is like RegisterOp for gets, or for puts and erases, that are sent together.
+func MultiKeyOp(ins []history.Input, follower, noSession bool) client.Op {
+	op := client.Op{Kind: client.KindMultiPut, Stale: ins[0].Stale, Follower: follower, NoSession: noSession}
+	if ins[0].Kind == history.Get {
+		op.Kind = client.KindMultiGet
+	}
+	for _, in := range ins {
+		op.Items = append(op.Items, client.Item{Kind: registerKinds[in.Kind], Key: []byte(in.Key), Value: []byte(in.Value)})
+	}
+	return op
+}
+
 // single records an operation on one key, which do executes.
 func (d *registerDriver) single(op *plan.Operation, do func(client.Op) reply) reply {
 	d.seenMu.Lock()
 	in := op.Input(d.seen[clientKey{op.Client, op.Key}])
 	d.seenMu.Unlock()
 	call := d.invoke(op.Client, in)
-	got := do(client.Op{
-		Kind: registerKinds[in.Kind], Key: []byte(in.Key), Value: []byte(in.Value), ExpectVersion: in.ExpectVersion,
-		ExpectValue: []byte(in.ExpectValue), Stale: in.Stale, Follower: op.Follower, NoSession: op.NoSession,
-	})
+	got := do(RegisterOp(&in, op.Follower, op.NoSession))
 	d.complete(call, got)
 	return got
 }
@@ -68,16 +85,13 @@ func (d *registerDriver) single(op *plan.Operation, do func(client.Op) reply) re
 // multi executes a MultiGet or a MultiPut. The history has one operation for each key.
 func (d *registerDriver) multi(s *rand.Rand, op *plan.Operation) {
 	d.count(CounterMultiKey, 1)
-	spec := client.Op{Kind: client.KindMultiPut, Stale: op.Stale, Follower: op.Follower, NoSession: op.NoSession}
-	if op.Kind == history.Get {
-		spec.Kind = client.KindMultiGet
-	}
+	var ins []history.Input
 	var calls []registerCall
 	for _, it := range append([]plan.Item{{Kind: op.Kind, Key: op.Key, Value: op.Value}}, op.Also...) {
-		calls = append(calls, d.invoke(op.Client, history.Input{Kind: it.Kind, Key: it.Key, Value: it.Value, Stale: op.Stale}))
-		spec.Items = append(spec.Items, client.Item{Kind: registerKinds[it.Kind], Key: []byte(it.Key), Value: []byte(it.Value)})
+		in := history.Input{Kind: it.Kind, Key: it.Key, Value: it.Value, Stale: op.Stale}
+		ins, calls = append(ins, in), append(calls, d.invoke(op.Client, in))
 	}
-	got := d.actor(op.Client).do(s, spec)
+	got := d.actor(op.Client).do(s, MultiKeyOp(ins, op.Follower, op.NoSession))
 	for i, call := range calls {
 		d.complete(call, got.item(i))
 	}
@@ -123,8 +137,8 @@ func (d *registerDriver) invoke(number int, in history.Input) registerCall {
 func (d *registerDriver) complete(call registerCall, got reply) {
 	var result history.Result
 	if got.outcome == history.OK {
-		var wellFormed bool
-		if result, wellFormed = registerResult(&call.in, &got.Result); !wellFormed {
+		result = RegisterResult(&call.in, &got.Result)
+		if !wellFormed(&call.in, &result) {
 			d.violate(OracleOutcomes, "results", "client %d: a %s of %q cannot have the result %+v", call.client, call.in.Kind, call.in.Key, result)
 			return
 		}
@@ -137,9 +151,9 @@ func (d *registerDriver) complete(call registerCall, got reply) {
 	d.recorder.Complete(call.id, got.outcome, result, got.message(), d.now())
 }
 
-// registerResult converts a result for the history, and reports whether it is consistent in itself.
-func registerResult(in *history.Input, r *client.Result) (out history.Result, wellFormed bool) {
-	out = history.Result{Found: r.Found, Node: r.Node, Partition: r.Partition, Index: r.Index}
+// RegisterResult converts the result of an operation on a register for the history.
+func RegisterResult(in *history.Input, r *client.Result) history.Result {
+	out := history.Result{Found: r.Found, Node: r.Node, Partition: r.Partition, Index: r.Index}
 	switch {
 	case in.Kind == history.Erase:
 	case in.Kind == history.Put:
@@ -148,12 +162,19 @@ func registerResult(in *history.Input, r *client.Result) (out history.Result, we
 		out.Found, out.Swapped, out.Version = false, true, r.Version
 	default:
 		out.Value, out.Version = string(r.Value), r.Version
-		if !r.Found {
-			return out, out.Value == "" && out.Version == 0
-		}
-		return out, in.Kind != history.CASVersion || out.Version != 0
 	}
-	return out, true
+	return out
+}
+
+// wellFormed reports whether the state of a key that a result shows is consistent in itself.
+func wellFormed(in *history.Input, r *history.Result) bool {
+	switch {
+	case in.Kind == history.Put || r.Swapped:
+		return true
+	case !r.Found:
+		return r.Value == "" && r.Version == 0
+	}
+	return in.Kind != history.CASVersion || r.Version != 0
 }
 
 // finish makes each client read, write and read each of the first plan.FewKeys keys, and divides

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -205,6 +206,9 @@ func (r *Run) CrashClient(number int) error { return r.actor(number).restart() }
 
 func (r *Run) actor(number int) *actor { return r.actors[number-1] }
 
+// anyActor draws one of the shared clients.
+func (r *Run) anyActor(s *rand.Rand) *actor { return r.actor(1 + s.IntN(r.plan.Clients)) }
+
 func (r *Run) scaled(d time.Duration) time.Duration { return time.Duration(float64(d) * r.cfg.Scale) }
 
 // tick returns the number of a new event (REAL-2).
@@ -217,6 +221,9 @@ func (r *Run) now() int64 { return time.Now().UnixNano() }
 func (r *Run) stream(name string, item int) *rand.Rand {
 	return netsim.NewStream(r.plan.Seed, "clients/"+name, uint64(item))
 }
+
+// fork returns a random stream for another goroutine.
+func fork(s *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(s.Uint64(), 0)) }
 
 // until waits for a time of the plan, and reports whether the run is still active.
 func (r *Run) until(at time.Duration) bool {
@@ -254,12 +261,9 @@ func (r *Run) report(v *verdict.Violation) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range r.violations {
-		if r.violations[i].Fingerprint == v.Fingerprint {
-			return
-		}
+	if !slices.ContainsFunc(r.violations, func(known verdict.Violation) bool { return known.Fingerprint == v.Fingerprint }) {
+		r.violations = append(r.violations, *v)
 	}
-	r.violations = append(r.violations, *v)
 }
 
 // upgraded reports whether the cluster is known to have the highest feature level.

@@ -93,7 +93,7 @@ func (a *actor) scanPages(ctx context.Context, s *rand.Rand, op client.Op) reply
 			return all
 		}
 		if s.IntN(8) == 0 {
-			reader = a.run.actor(1 + s.IntN(a.run.plan.Clients))
+			reader = a.run.anyActor(s)
 		}
 	}
 }

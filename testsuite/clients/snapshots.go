@@ -35,7 +35,7 @@ func (d *snapshotDriver) start() {
 		select {
 		case d.slots <- struct{}{}:
 			s := d.stream("snapshots", i)
-			_ = d.take(d.ctx, s, d.actor(1+s.IntN(d.plan.Clients)), &d.all[i]) // it may fail until healing
+			_ = d.take(d.ctx, s, d.anyActor(s), &d.all[i]) // it may fail until healing
 			<-d.slots
 		default:
 		}
@@ -58,7 +58,7 @@ func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec 
 		done := txns.readAll(a.number)
 		defer func() { done(got) }()
 	}
-	stop := d.writeChain(ctx, rand.New(rand.NewPCG(s.Uint64(), 0)), a)
+	stop := d.writeChain(ctx, fork(s), a)
 	read.Call = d.ledger.Now()
 	snapshot, err := a.client().Snapshot(ctx)
 	read.Return = d.ledger.Now()

@@ -195,9 +195,6 @@ func (l *storeLease) renew(s *rand.Rand) (stop func()) {
 	return stop
 }
 
-// fork returns a random stream for another goroutine.
-func fork(s *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(s.Uint64(), 0)) }
-
 // inspect calls GetLease.
 func (l *storeLease) inspect(s *rand.Rand) error {
 	called, until := l.run.tick(), l.certainUntil()

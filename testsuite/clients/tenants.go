@@ -85,7 +85,7 @@ func (d *tenantDriver) start() {
 	}
 	for i := range tenants {
 		s := d.stream("tenant", i)
-		a := d.actor(1 + s.IntN(d.plan.Clients))
+		a := d.anyActor(s)
 		d.planned.Go(func() {
 			for sleep.For(d.ctx, plan.Between(s, retryPause, lockFailurePause)) && !d.healed() {
 				if l, err := d.grant(a, s, plan.Pick(s, time.Second, time.Second, 2*time.Second)); err == nil {

@@ -58,10 +58,7 @@ func (d *txnDriver) start() {
 func (d *txnDriver) finish(ctx context.Context) error {
 	return insist(ctx, "the final read of the keys of all transactions", func(int) error {
 		got := d.oneShot(&transactions.Transaction{Client: 1, Reads: d.keys}, func(op client.Op) reply { return d.actor(1).attempt(ctx, op) })
-		if needsUpgrade(got.err) {
-			return nil
-		}
-		return got.err
+		return unlessTooOld(got.err)
 	})
 }
 
@@ -223,14 +220,11 @@ func (d *txnDriver) withTxn(ctx context.Context, s *rand.Rand, a *actor, t *tran
 // txn calls Client.Txn. The function may fail only with errRollback or with an error of tx.
 func (a *actor) txn(ctx context.Context, f func(*client.Tx) error) reply {
 	return a.counted("Client.Txn", func() reply {
-		switch err := a.client().Txn(ctx, f); {
-		case err == nil:
-			return reply{outcome: history.OK}
-		case errors.Is(err, errRollback), errors.Is(err, client.ErrConditionFailed):
+		err := a.client().Txn(ctx, f)
+		if errors.Is(err, errRollback) || errors.Is(err, client.ErrConditionFailed) {
 			return failure(history.Failed, err)
-		default:
-			return failure(goFront{a}.outcomeOf(err), err)
 		}
+		return a.goReply(client.Result{}, err)
 	})
 }
 

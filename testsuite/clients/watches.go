@@ -38,7 +38,7 @@ func newWatches(r *Run) driver {
 // starts with the state is also followed with WatchMap.
 func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
 	w := &watcher{Watch: spec, name: name, prefix: prefix, random: d.stream(name, 0)}
-	w.actor = d.actor(1 + w.random.IntN(d.plan.Clients))
+	w.actor = d.anyActor(w.random)
 	w.record = d.ledger.NewWatch(name, w.covers)
 	d.watchers = append(d.watchers, w)
 	if spec.State {

@@ -30,12 +30,6 @@ var (
 	_ target.Several = holdfastClient{}
 )
 
-var kinds = map[history.Kind]client.Op{
-	history.Get: {Kind: client.KindGet}, history.Put: {Kind: client.KindPut}, history.Erase: {Kind: client.KindErase},
-	history.CASVersion: {Kind: client.KindCASVersion}, history.CASValue: {Kind: client.KindCASValue},
-	history.PutIfAbsent: {Kind: client.KindPutIfAbsent},
-}
-
 func rotated(endpoints []string, by int) []string {
 	first := by % len(endpoints)
 	return slices.Concat(endpoints[first:], endpoints[:first])
@@ -83,26 +77,16 @@ func (h *Holdfast) Another(p *plan.Plan, scale float64) (target.Store, error) {
 
 // Do implements target.Client.
 func (c holdfastClient) Do(ctx context.Context, in history.Input, how target.How) (history.Result, history.Outcome, error) {
-	op := kinds[in.Kind]
-	op.Key, op.Value, op.ExpectValue = []byte(in.Key), []byte(in.Value), []byte(in.ExpectValue)
-	op.ExpectVersion, op.NoSession, op.Stale, op.Follower = in.ExpectVersion, how.NoSession, in.Stale, how.Follower
-	answer, err := c.Client.Do(ctx, op)
+	answer, err := c.Client.Do(ctx, clients.RegisterOp(&in, how.Follower, how.NoSession))
 	if err != nil {
 		return history.Result{}, outcomeOf(err), err
 	}
-	return resultOf(&in, &answer), history.OK, nil
+	return clients.RegisterResult(&in, &answer), history.OK, nil
 }
 
 // DoSeveral implements target.Several by MultiGet or MultiPut.
 func (c holdfastClient) DoSeveral(ctx context.Context, ins []history.Input, how target.How) []target.Answer {
-	op := client.Op{Kind: client.KindMultiPut, NoSession: how.NoSession, Stale: ins[0].Stale, Follower: how.Follower}
-	if ins[0].Kind == history.Get {
-		op.Kind = client.KindMultiGet
-	}
-	for i := range ins {
-		op.Items = append(op.Items, client.Item{Kind: kinds[ins[i].Kind].Kind, Key: []byte(ins[i].Key), Value: []byte(ins[i].Value)})
-	}
-	all, err := c.Client.Do(ctx, op)
+	all, err := c.Client.Do(ctx, clients.MultiKeyOp(ins, how.Follower, how.NoSession))
 	out := make([]target.Answer, len(ins))
 	for i := range ins {
 		if all.Items == nil { // it ended before it was divided
@@ -115,7 +99,7 @@ func (c holdfastClient) DoSeveral(ctx context.Context, ins []history.Input, how 
 			continue
 		}
 		one := client.Result{ItemResult: *item, Partition: item.Partition, Index: item.Index, Node: item.Node}
-		out[i] = target.Answer{Result: resultOf(&ins[i], &one), Outcome: history.OK}
+		out[i] = target.Answer{Result: clients.RegisterResult(&ins[i], &one), Outcome: history.OK}
 	}
 	return out
 }
@@ -152,19 +136,4 @@ func outcomeOf(err error) history.Outcome {
 		return history.Failed
 	}
 	return history.Unknown
-}
-
-// resultOf converts a client's result.
-func resultOf(in *history.Input, r *client.Result) history.Result {
-	out := history.Result{Found: r.Found, Node: r.Node, Partition: r.Partition, Index: r.Index}
-	switch {
-	case in.Kind == history.Erase:
-	case in.Kind == history.Put:
-		out.Found, out.Version = false, r.Version
-	case in.Kind.Conditional() && !r.ConditionFailed:
-		out.Found, out.Swapped, out.Version = false, true, r.Version
-	default:
-		out.Value, out.Version = string(r.Value), r.Version
-	}
-	return out
 }
