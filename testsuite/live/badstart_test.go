@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -233,7 +234,7 @@ func (c *Cluster) whole(t *testing.T, id uint64) string {
 func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(t)
+	c := newCluster(t, ClusterConfig{Nodes: 3})
 	require.NoError(t, c.StartAll(ctx, 1, 2))
 	_, _, err := c.Leader(ctx, 0)
 	require.NoError(t, err)
@@ -244,7 +245,7 @@ func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
 	require.NoError(t, l.FirstWrite(ctx))
 	require.NoError(t, await(ctx, "both sides to log the refusal", func() (bool, error) {
 		theirs, ours := c.whole(t, 3), c.whole(t, 1)+c.whole(t, 2)
-		return bytes.Contains([]byte(ours), []byte("refused a peer")) && bytes.Contains([]byte(theirs), []byte("peer refuses this node")),
+		return strings.Contains(ours, "refused a peer") && strings.Contains(theirs, "peer refuses this node"),
 			fmt.Errorf("theirs:\n%s\nours:\n%s", theirs, ours)
 	}))
 	s, err := c.awaitStatus(ctx, 3)

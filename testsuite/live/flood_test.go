@@ -3,7 +3,6 @@ package live
 import (
 	"errors"
 	"net"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"syscall"
@@ -22,17 +21,9 @@ func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it knows the memory of processes on Linux only")
 	}
-	ctx, dir, binary := testContext(t), t.TempDir(), program(t)
-	create := exec.CommandContext(ctx, binary, "certs", "create", "--cluster", "live", "--nodes", "1=127.0.0.1")
-	create.Dir = dir
-	out, err := create.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	operator := filepath.Join(dir, "certs", "operator")
-	c, err := NewCluster(ClusterConfig{
-		Binary: binary, Dir: dir, Name: "live", Nodes: 1, TLSDir: operator, Flags: []string{"--tls-dir", filepath.Join(dir, "certs", "node-1")},
-	})
-	require.NoError(t, err)
-	closeAtEnd(t, c)
+	ctx, certs := testContext(t), createCerts(t, "--nodes", "1=127.0.0.1")
+	operator := filepath.Join(certs, "operator")
+	c := newCluster(t, ClusterConfig{Nodes: 1, TLSDir: operator, Flags: []string{"--tls-dir", filepath.Join(certs, "node-1")}})
 	require.NoError(t, c.Start(ctx, 1))
 	l := newLoad(t, c, LoadConfig{Seed: 1, TLSDir: operator})
 	require.NoError(t, l.FirstWrite(ctx))

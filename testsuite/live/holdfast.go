@@ -176,7 +176,10 @@ func (h *Holdfast) Change(ctx context.Context, f *plan.Fault, id uint64) (undo f
 	case plan.Demote:
 		return nil, h.operate(ctx, "demote", node)
 	case plan.TransferLeader:
-		return nil, h.transfer(ctx, f, node)
+		if f.Param == 1 {
+			return nil, h.operate(ctx, "transfer-leader")
+		}
+		return nil, h.operate(ctx, "transfer-leader", node)
 	case plan.Reweight:
 		return nil, h.operate(ctx, "weight", node, fmt.Sprint(f.Param))
 	case plan.Rezone:
@@ -188,13 +191,6 @@ func (h *Holdfast) Change(ctx context.Context, f *plan.Fault, id uint64) (undo f
 		return undo, h.operate(ctx, "drain", node, "--no-wait")
 	}
 	return nil, fmt.Errorf("live: %s is not a change that can be made", f.Kind)
-}
-
-func (h *Holdfast) transfer(ctx context.Context, f *plan.Fault, node string) error {
-	if f.Param == 1 {
-		return h.operate(ctx, "transfer-leader")
-	}
-	return h.operate(ctx, "transfer-leader", node)
 }
 
 // enlist is Enlist, and ends the process if that fails.

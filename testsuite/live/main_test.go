@@ -1,11 +1,13 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,25 +17,12 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 )
 
-// buildDir holds the program, for all tests of this process.
-var buildDir string
-
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
-		if buildDir != "" {
-			_ = os.RemoveAll(buildDir)
-		}
+		RemoveSharedProgram()
 		os.Exit(code)
 	}))
 }
-
-var built = sync.OnceValues(func() (string, error) {
-	var err error
-	if buildDir, err = os.MkdirTemp("", "holdfast-live-"); err != nil {
-		return "", err
-	}
-	return Build(context.Background(), buildDir)
-})
 
 // program is the path of the holdfast program; it is built once. With -short the test is skipped,
 // as all that need the program start processes.
@@ -42,7 +31,7 @@ func program(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	binary, err := built()
+	binary, err := SharedProgram()
 	require.NoError(t, err)
 	return binary
 }
@@ -68,31 +57,37 @@ func requireLong(t *testing.T) {
 	}
 }
 
-// newCluster is a cluster of three nodes, none of which runs yet. Its files are kept if the test
-// fails.
-func newCluster(t *testing.T) *Cluster {
+// newCluster is a cluster of the holdfast program, none of whose nodes runs yet. It ends with the
+// test, and shows its logs if that failed.
+func newCluster(t *testing.T, cfg ClusterConfig) *Cluster {
 	t.Helper()
-	c, err := NewCluster(ClusterConfig{Binary: program(t), Dir: t.TempDir(), Name: "live", Nodes: 3})
+	cfg.Binary, cfg.Dir, cfg.Name = program(t), t.TempDir(), cmp.Or(cfg.Name, "live")
+	c, err := NewCluster(cfg)
 	require.NoError(t, err)
-	closeAtEnd(t, c)
-	return c
-}
-
-// closeAtEnd ends a cluster with its test, and shows the logs if that failed.
-func closeAtEnd(t *testing.T, c *Cluster) {
-	t.Helper()
 	t.Cleanup(func() {
 		require.NoError(t, c.Close())
 		if t.Failed() {
 			t.Log(c.Tails())
 		}
 	})
+	return c
 }
 
-// startCluster is a cluster whose nodes run.
+// createCerts runs `holdfast certs create` for a cluster of newCluster, and returns the directory
+// that has a subdirectory for each certificate.
+func createCerts(t *testing.T, flags ...string) string {
+	t.Helper()
+	create := exec.CommandContext(t.Context(), program(t), append([]string{"certs", "create", "--cluster", "live"}, flags...)...)
+	create.Dir = t.TempDir()
+	out, err := create.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return filepath.Join(create.Dir, "certs")
+}
+
+// startCluster is a cluster of three nodes that run.
 func startCluster(t *testing.T) *Cluster {
 	t.Helper()
-	c := newCluster(t)
+	c := newCluster(t, ClusterConfig{Nodes: 3})
 	require.NoError(t, c.StartAll(testContext(t), c.Ids()...))
 	return c
 }
@@ -113,7 +108,9 @@ func residentBytes(t *testing.T, c *Cluster, id uint64) int64 {
 
 func newLoad(t *testing.T, c *Cluster, cfg LoadConfig) *Load {
 	t.Helper()
-	cfg.Endpoints = c.Addresses()
+	if cfg.Endpoints == nil {
+		cfg.Endpoints = c.Addresses()
+	}
 	l, err := NewLoad(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })

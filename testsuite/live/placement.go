@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -44,10 +45,6 @@ func (c *Cluster) askPlacement(ctx context.Context, id uint64) (*kvpb.PlacementR
 
 // AtRest waits until all partitions are on exactly these nodes, and nothing moves.
 func (c *Cluster) AtRest(ctx context.Context, on ...uint64) error {
-	wanted := map[uint64]bool{}
-	for _, id := range on {
-		wanted[id] = true
-	}
 	return await(ctx, fmt.Sprintf("all partitions to be on nodes %v", on), func() (bool, error) {
 		p, err := c.Placement(ctx)
 		if err != nil {
@@ -60,12 +57,12 @@ func (c *Cluster) AtRest(ctx context.Context, on ...uint64) error {
 		for _, g := range p.Groups {
 			for _, id := range append(g.Wanted, g.Holds...) {
 				used[id] = true
-				if !wanted[id] {
+				if !slices.Contains(on, id) {
 					return false, fmt.Errorf("group %d is on node %d", g.Group, id)
 				}
 			}
 		}
-		if len(used) != len(wanted) {
+		if len(used) != len(on) {
 			return false, fmt.Errorf("the partitions are on nodes %v", used)
 		}
 		return true, nil

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/process"
 )
@@ -66,3 +67,18 @@ func Build(ctx context.Context, dir string) (string, error) {
 	}
 	return binary, nil
 }
+
+// sharedDir has the program of SharedProgram, or is "".
+var sharedDir string
+
+// SharedProgram is like Build, but builds only once for all tests of a process. They must end with
+// RemoveSharedProgram.
+var SharedProgram = sync.OnceValues(func() (binary string, err error) {
+	if sharedDir, err = os.MkdirTemp("", "holdfast-live-"); err != nil {
+		return "", err
+	}
+	return Build(context.Background(), sharedDir)
+})
+
+// RemoveSharedProgram removes the program of SharedProgram, if it was built.
+func RemoveSharedProgram() { _ = os.RemoveAll(sharedDir) }

@@ -3,12 +3,15 @@ package live
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 var _ target.Restful = (*Holdfast)(nil)
@@ -34,9 +37,7 @@ func (h *Holdfast) Rest(ctx context.Context) (verdict.Case, error) {
 	var wrong *verdict.Violation
 	times, last, cannot := 0, time.Now(), false
 	err := await(ctx, "all partitions to reach their places, and the nodes to report it", func() (bool, error) {
-		select {
-		case <-time.After(restPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, restPause) {
 			return false, ctx.Err()
 		}
 		seen, err := h.look(ctx, last)
@@ -164,7 +165,7 @@ func (r *resting) compare() *verdict.Violation {
 
 func (r *resting) group(g *kvpb.PlacedGroup) *verdict.Violation {
 	wrong := func(aspect, format string, args ...any) *verdict.Violation {
-		return verdict.Violationf(oraclePlacement, aspect, "at rest, group %d (epoch %d, target nodes %v): "+format,
+		return verdict.Violationf(oracle.Placement, aspect, "at rest, group %d (epoch %d, target nodes %v): "+format,
 			append([]any{g.Group, g.Epoch, g.Wanted}, args...)...).On(g.Group, 0)
 	}
 	if twice(g.Wanted) {
@@ -175,7 +176,7 @@ func (r *resting) group(g *kvpb.PlacedGroup) *verdict.Violation {
 			return wrong("on-a-removed-node", "node %d is removed", n.Node)
 		}
 	}
-	for _, id := range r.nodes() {
+	for _, id := range slices.Sorted(maps.Keys(r.statuses)) {
 		s := groupOf(r.statuses[id], g.Group)
 		wanted := slices.Contains(g.Wanted, id)
 		switch {
@@ -219,21 +220,12 @@ func (r *resting) members(g *kvpb.PlacedGroup, wrong func(aspect, format string,
 
 // leaderOf is the status of a group at the leader of its newest term, nil if there is none.
 func (r *resting) leaderOf(group uint64) (leader *kvpb.GroupStatus) {
-	for _, id := range r.nodes() {
+	for _, id := range slices.Sorted(maps.Keys(r.statuses)) {
 		if s := groupOf(r.statuses[id], group); s != nil && s.Role == roleLeader && (leader == nil || s.Term > leader.Term) {
 			leader = s
 		}
 	}
 	return leader
-}
-
-// nodes are those that were asked, ascending.
-func (r *resting) nodes() (ids []uint64) {
-	for id := range r.statuses {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 func groupOf(s *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {

@@ -16,15 +16,9 @@ import (
 // certificate.
 func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
 	t.Parallel()
-	ctx, dir, binary := testContext(t), t.TempDir(), program(t)
-	certs := func(name string) string { return filepath.Join(dir, "certs", name) }
-	make := exec.CommandContext(ctx, binary, "certs", "create", "--cluster", "live", "--nodes", "1=127.0.0.1,2=127.0.0.1,3=127.0.0.1", "--users", "app1")
-	make.Dir = dir
-	out, err := make.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	c, err := NewCluster(ClusterConfig{Binary: binary, Dir: dir, Name: "live", Nodes: 3, Partitions: 4, TLSDir: certs("operator")})
-	require.NoError(t, err)
-	closeAtEnd(t, c)
+	ctx, dir := testContext(t), createCerts(t, "--nodes", "1=127.0.0.1,2=127.0.0.1,3=127.0.0.1", "--users", "app1")
+	certs := func(name string) string { return filepath.Join(dir, name) }
+	c := newCluster(t, ClusterConfig{Nodes: 3, Partitions: 4, TLSDir: certs("operator")})
 	require.NoError(t, c.StartAll(ctx, c.Ids()...))
 
 	work := func(prefix, tlsDir string) *Load {
@@ -53,8 +47,8 @@ func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
 	restartAll(closed)
 	done(closed)
 
-	refused := exec.CommandContext(ctx, binary, "get", "k", "--endpoints", strings.Join(c.Addresses(), ","))
-	out, err = refused.CombinedOutput()
+	refused := exec.CommandContext(ctx, c.cfg.Binary, "get", "k", "--endpoints", strings.Join(c.Addresses(), ","))
+	out, err := refused.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "this cluster accepts only clients with a certificate")
 }

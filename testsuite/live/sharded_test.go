@@ -19,11 +19,7 @@ import (
 func TestPartitionsFollowTheNodesUnderLoad(t *testing.T) {
 	t.Parallel()
 	requireLong(t)
-	c, err := NewCluster(ClusterConfig{
-		Binary: program(t), Dir: t.TempDir(), Name: "sharded", Nodes: 5, InitialMembers: 3, Partitions: 16, Flags: []string{"--dead-after", "6s"},
-	})
-	require.NoError(t, err)
-	closeAtEnd(t, c)
+	c := newCluster(t, ClusterConfig{Name: "sharded", Nodes: 5, InitialMembers: 3, Partitions: 16, Flags: []string{"--dead-after", "6s"}})
 	ctx := testContext(t)
 	require.NoError(t, c.StartAll(ctx, 1, 2, 3))
 	require.NoError(t, c.AtRest(ctx, 1, 2, 3))

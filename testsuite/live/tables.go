@@ -8,11 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
-
-// oraclePlacement is the oracle of where partitions are, named as in the simulation
-// (oracle.Placement).
-const oraclePlacement = "placement"
 
 // tables checks partition tables: within one process they only get newer, epochs do not decrease
 // from one to the next, and all nodes have the same under one version.
@@ -45,7 +42,7 @@ func (t *tables) version(id uint64, start int, version uint64) *verdict.Violatio
 		had = tableOf{start: start}
 	}
 	if version < had.version {
-		return verdict.Violationf(oraclePlacement, "table-goes-back", "node %d had the table of version %d, and now that of version %d",
+		return verdict.Violationf(oracle.Placement, "table-goes-back", "node %d had the table of version %d, and now that of version %d",
 			id, had.version, version).On(placement.MetaGroup, id)
 	}
 	had.version = version
@@ -63,7 +60,7 @@ func (t *tables) observe(id uint64, start int, p *kvpb.PlacementResponse) *verdi
 	}
 	hash := hashOf(p)
 	if known, ok := t.hashes[p.TableVersion]; ok && known != hash {
-		return verdict.Violationf(oraclePlacement, "two-tables", "nodes have different tables of version %d", p.TableVersion).On(placement.MetaGroup, id)
+		return verdict.Violationf(oracle.Placement, "two-tables", "nodes have different tables of version %d", p.TableVersion).On(placement.MetaGroup, id)
 	}
 	t.hashes[p.TableVersion] = hash
 	had := t.had[id]
@@ -75,7 +72,7 @@ func (t *tables) observe(id uint64, start int, p *kvpb.PlacementResponse) *verdi
 	t.had[id] = had
 	for group, epoch := range was {
 		if is, ok := had.epochs[group]; !ok || is < epoch {
-			return verdict.Violationf(oraclePlacement, "epoch-goes-back", "group %d had epoch %d in table %d, and has not in table %d",
+			return verdict.Violationf(oracle.Placement, "epoch-goes-back", "group %d had epoch %d in table %d, and has not in table %d",
 				group, epoch, of, p.TableVersion).On(group, 0)
 		}
 	}

@@ -43,8 +43,8 @@ type life struct {
 	replica uint64
 }
 
-// NewWatch starts to watch.
-func NewWatch(c *Cluster) *Watch {
+// newWatch returns a watch that does not poll.
+func newWatch(c *Cluster) *Watch {
 	w := &Watch{
 		cluster: c, done: make(chan struct{}), lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64),
 		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
@@ -53,6 +53,12 @@ func NewWatch(c *Cluster) *Watch {
 	if c.cfg.PowerLoss {
 		w.durable = durableEntries{}
 	}
+	return w
+}
+
+// NewWatch starts to watch.
+func NewWatch(c *Cluster) *Watch {
+	w := newWatch(c)
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(context.Background())
 	go w.run(ctx)

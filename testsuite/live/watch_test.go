@@ -8,18 +8,13 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // Goal: a replica's commit index may only decrease with a restart, in each group by itself. Method:
 // answers of one node with two groups, whose replicas have the same id: it restarts, and both are
 // behind; then one decreases without a restart.
 func TestProgressIsHeldToEachGroupsLife(t *testing.T) {
-	w := &Watch{
-		lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64),
-		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
-		teller: newTeller(nil), tables: newTables(), last: make(map[uint64]word),
-	}
+	w := newWatch(&Cluster{})
 	answer := func(start int, first, second uint64) {
 		w.observe(2, start, &kvpb.NodeStatus{Groups: []*kvpb.GroupStatus{
 			{Group: 1, Replica: 1, Term: 3, Commit: first}, {Group: 2, Replica: 1, Term: 3, Commit: second},
@@ -78,11 +73,7 @@ func TestLastWordsOfNodes(t *testing.T) {
 		c.nodes = append(c.nodes, &node{id: id + 1, outside: id == 4})
 	}
 	c.nodes[0].proc, c.nodes[2].proc, c.nodes[2].paused = &instance{}, &instance{}, true
-	w := &Watch{
-		cluster: c, lives: make(map[oracle.Replica]life), leaders: make(map[uint64]uint64), last: make(map[uint64]word),
-		election: oracle.NewElectionSafety(), progress: oracle.NewProgress(), hashes: oracle.NewStateHash(),
-		teller: newTeller(nil), tables: newTables(),
-	}
+	w := newWatch(c)
 	group := func(id uint64, role string, leader uint64) *kvpb.GroupStatus {
 		return &kvpb.GroupStatus{Group: id, Replica: 1, Role: role, Term: 3, LeaderNode: leader, Commit: 8, Applied: 7}
 	}
@@ -102,17 +93,12 @@ func TestLastWordsOfNodes(t *testing.T) {
 // Goal: impossible answers are violations, each kind once, but a restart may lose what was only in
 // memory. Method: made-up answers.
 func TestWatchReportsWhatNodesMustNotShow(t *testing.T) {
-	newWatch := func() *Watch {
-		w := NewWatch(&Cluster{})
-		t.Cleanup(w.Close)
-		return w
-	}
 	at := func(role string, term, commit, applied, hash uint64) *kvpb.NodeStatus {
 		return &kvpb.NodeStatus{Groups: []*kvpb.GroupStatus{{
 			Group: 1, Role: role, Term: term, Commit: commit, Applied: applied, Hash: hash,
 		}}}
 	}
-	w := newWatch()
+	w := newWatch(&Cluster{})
 	w.observe(1, 1, at(roleLeader, 2, 9, 9, 77))
 	w.observe(1, 2, at("follower", 2, 3, 3, 33))
 	w.observe(2, 1, at(roleLeader, 3, 9, 9, 77))
@@ -126,7 +112,7 @@ func TestWatchReportsWhatNodesMustNotShow(t *testing.T) {
 		"monotone-progress/commit":     at("follower", 2, 2, 2, 22),
 		"node-failure/stopped-serving": {Failure: "the disk is gone"},
 	} {
-		w := newWatch()
+		w := newWatch(&Cluster{})
 		w.observe(2, 1, at(roleLeader, 3, 9, 9, 77))
 		w.observe(1, 2, at("follower", 2, 3, 3, 33))
 		w.observe(1, 2, bad)

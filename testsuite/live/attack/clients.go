@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -24,11 +25,10 @@ type clients struct {
 	keys    []string
 	working sync.WaitGroup
 
-	mu sync.Mutex
 	// under counts the operations that were acknowledged entirely under faults.
-	under int64
+	under atomic.Int64
 	// many counts the requests for several keys at once, scans those for all.
-	many, scans int64
+	many, scans atomic.Int64
 }
 
 func (r *Run) connect(ctx context.Context) (*clients, error) {
@@ -60,9 +60,9 @@ func (c *clients) check(res *scenario.Observations) verdict.Case {
 	res.History = c.recorder.History(c.run.header())
 	res.Linear = linear.Check(res.History, linear.Options{})
 	found := res.Linear.Case()
-	found.Evidence.Add(counterUnder, c.under)
-	found.Evidence.Add(counterSeveral, c.many)
-	found.Evidence.Add(counterScans, c.scans)
+	found.Evidence.Add(counterUnder, c.under.Load())
+	found.Evidence.Add(counterSeveral, c.many.Load())
+	found.Evidence.Add(counterScans, c.scans.Load())
 	return found
 }
 
@@ -86,9 +86,7 @@ func (c *clients) work(ctx context.Context, begun time.Time, underFault func() b
 			before := underFault()
 			acknowledged := c.play(ctx, a, op)
 			if before && underFault() {
-				c.mu.Lock()
-				c.under += acknowledged
-				c.mu.Unlock()
+				c.under.Add(acknowledged)
 			}
 		})
 	}

@@ -26,10 +26,10 @@ func (c *clients) play(ctx context.Context, a *live.Actor, op *plan.Operation) (
 	answers := make([]target.Answer, len(ins))
 	switch {
 	case can && op.Scan > 0:
-		c.count(&c.scans)
+		c.scans.Add(1)
 		answers = a.Record(ins, func() []target.Answer { return scanned(ctx, several, ins, op.Scan, how) })
 	case can && len(ins) > 1:
-		c.count(&c.many)
+		c.many.Add(1)
 		answers = a.Record(ins, func() []target.Answer { return several.DoSeveral(ctx, ins, how) })
 	default:
 		var each sync.WaitGroup
@@ -69,10 +69,4 @@ func scanned(ctx context.Context, client target.Several, ins []history.Input, pa
 		out[i] = target.Answer{Result: found[ins[i].Key], Outcome: outcome, Why: why}
 	}
 	return out
-}
-
-func (c *clients) count(n *int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	*n++
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,25 +15,12 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
-// buildDir holds the programs, for all tests of this process.
-var buildDir string
-
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
-		if buildDir != "" {
-			_ = os.RemoveAll(buildDir)
-		}
+		live.RemoveSharedProgram()
 		os.Exit(code)
 	}))
 }
-
-var built = sync.OnceValues(func() (string, error) {
-	var err error
-	if buildDir, err = os.MkdirTemp("", "holdfast-released-"); err != nil {
-		return "", err
-	}
-	return live.Build(context.Background(), buildDir)
-})
 
 // today is the path of today's program.
 func today(t *testing.T) string {
@@ -42,7 +28,7 @@ func today(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	binary, err := built()
+	binary, err := live.SharedProgram()
 	require.NoError(t, err)
 	return binary
 }
