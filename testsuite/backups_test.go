@@ -1,16 +1,12 @@
 package testsuite_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 )
 
@@ -18,22 +14,14 @@ import (
 // continues from its state (BAK-1, BAK-3, CORE-21). Method: one every second, and a cluster
 // that reads keys which only the backup has.
 func TestFaultFreeClustersAreBackedUpAndRestored(t *testing.T) {
-	p := basePlan()
-	p.Operations, p.HealAt = nil, 10*time.Second
-	for i := range 1000 {
-		p.Operations = append(p.Operations, plan.Operation{
-			At: time.Duration(i) * 10 * time.Millisecond, Client: 1 + i%2, Kind: history.Put, Key: fmt.Sprint("k", i%20), Value: fmt.Sprint(i),
-		})
-	}
+	p := steadyPuts(10 * time.Millisecond)
 	const backups = 8
 	for i := range backups {
 		snapshots.Workload.Add(p, snapshots.Snapshot{At: time.Duration(i+1) * time.Second, Page: 7, Backup: true})
 	}
 	p.Restored = basePlan()
-	require.NoError(t, p.Validate())
-	res := run.Execute(p, run.Options{})
+	res := mustPass(t, p)
 	v := res.Verdict
-	require.Equal(t, verdict.Pass, v.Outcome, "%v", v.Reasons)
 	require.Greater(t, v.Evidence.Count("incremental backups"), int64(backups/4))
 	require.EqualValues(t, 1, v.Evidence.Count("backups restored"))
 	read := 0

@@ -23,26 +23,14 @@ func withLocks(clients int, l locks.Client) *plan.Plan {
 	return p
 }
 
-func runLocks(t *testing.T, p *plan.Plan) *verdict.Verdict {
-	t.Helper()
-	require.NoError(t, p.Validate())
-	v := run.Execute(p, run.Options{}).Verdict
-	require.Equal(t, verdict.Pass, v.Outcome, "%v", v.Reasons)
-	return &v
-}
-
 // Goal: without faults clients take turns, and nobody loses a lock (CORE-23, CORE-24). Method: four
 // clients that write under the lock, in each kind of cluster.
 func TestFaultFreeClientsTakeTurnsWithALock(t *testing.T) {
-	for name, sharding := range map[string]*plan.Sharding{"unsharded": nil, "partitions": {}, "key tags": {KeyTags: true}} {
+	for name, sharding := range map[string]*plan.Sharding{"unsharded": nil, "partitions": shardingOf(8, false), "key tags": shardingOf(8, true)} {
 		t.Run(name, func(t *testing.T) {
 			p := withLocks(4, locks.Client{Name: "a", TTL: time.Second, Hold: 500 * time.Millisecond, WriteEvery: 20 * time.Millisecond})
 			p.Sharding = sharding
-			if sharding != nil {
-				sharding.Partitions, sharding.Replicas, sharding.ReportEvery, sharding.DeadAfter = 8, 3, 100*time.Millisecond, time.Minute
-				sharding.MaxMoves, sharding.ExpectFor = 1, 800*time.Millisecond
-			}
-			v := runLocks(t, p)
+			v := mustPass(t, p).Verdict
 			require.Greater(t, v.Evidence.Count("locks taken"), int64(30))
 			require.Zero(t, v.Evidence.Count("locks lost"))
 			require.Greater(t, v.Evidence.Count("guarded writes"), int64(500))
@@ -57,7 +45,7 @@ func TestPausedHoldersLoseTheirLock(t *testing.T) {
 	for at := time.Second; at < p.HealAt; at += 5 * time.Second {
 		p.Faults = append(p.Faults, plan.Fault{At: at, For: 4 * time.Second, Kind: plan.SilentClient, Param: int64(p.Clients) + 1})
 	}
-	v := runLocks(t, p)
+	v := mustPass(t, p).Verdict
 	require.Positive(t, v.Evidence.Count("locks lost"))
 	require.Positive(t, v.Evidence.Count("guarded writes refused"))
 }
@@ -76,7 +64,7 @@ func TestClocksWithinTheBoundNeverShareALock(t *testing.T) {
 	for node := 1; node <= p.Nodes; node++ {
 		p.Faults = append(p.Faults, plan.Fault{At: 2 * time.Second, For: p.HealAt, Kind: plan.DivertClient, Param: int64(p.Clients) + 1, Targets: []int{node}})
 	}
-	v := runLocks(t, p)
+	v := mustPass(t, p).Verdict
 	require.EqualValues(t, 1, v.Evidence.Count("locks lost"))
 }
 
@@ -96,7 +84,7 @@ func TestClientThatNeverGetsALockIsStalled(t *testing.T) {
 func TestClientsThatTryALockNeverShareIt(t *testing.T) {
 	p := withLocks(3, locks.Client{Name: "a", TTL: time.Second, Hold: 200 * time.Millisecond, Pause: 50 * time.Millisecond, Try: true})
 	p.HealAt = 8 * time.Second
-	v := runLocks(t, p)
+	v := mustPass(t, p).Verdict
 	require.Greater(t, v.Evidence.Count("locks taken"), int64(10))
 	require.Zero(t, v.Evidence.Count("locks lost"))
 }

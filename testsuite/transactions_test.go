@@ -7,9 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
 )
 
@@ -19,9 +16,7 @@ import (
 func TestInteractiveTransactionsValidateAndRetry(t *testing.T) {
 	p := basePlan()
 	p.HealAt = 6 * time.Second
-	p.Sharding = &plan.Sharding{
-		Partitions: 4, Replicas: 3, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1, ExpectFor: 800 * time.Millisecond,
-	}
+	p.Sharding = shardingOf(4, false)
 	keys := []string{"t1", "t2", "t3", "t4"}
 	for i := range 100 {
 		at := 3*time.Second + time.Duration(i)*25*time.Millisecond
@@ -33,9 +28,7 @@ func TestInteractiveTransactionsValidateAndRetry(t *testing.T) {
 		}
 		transactions.Workload.Add(p, transactions.Transaction{At: at, Client: 1, Puts: keys, Value: fmt.Sprint("w", i)}, reader)
 	}
-	require.NoError(t, p.Validate())
-	v := run.Execute(p, run.Options{}).Verdict
-	require.Equal(t, verdict.Pass, v.Outcome, "%v", v.Reasons)
+	v := mustPass(t, p).Verdict
 	require.Positive(t, v.Evidence.Count("transactions retried"))
 	require.Positive(t, v.Evidence.Count("transaction reads validated"))
 }

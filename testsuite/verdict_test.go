@@ -1,6 +1,7 @@
 package testsuite_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -24,21 +25,46 @@ func basePlan() *plan.Plan {
 	return p
 }
 
-func outcome(t *testing.T, p *plan.Plan) verdict.Outcome {
+// shardingOf returns the settings of a cluster with partitions.
+func shardingOf(partitions int, keyTags bool) *plan.Sharding {
+	return &plan.Sharding{
+		Partitions: partitions, KeyTags: keyTags, Replicas: 3, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1,
+		ExpectFor: 800 * time.Millisecond,
+	}
+}
+
+// steadyPuts returns a plan without faults, in which two clients write 20 keys for 10 seconds.
+func steadyPuts(every time.Duration) *plan.Plan {
+	p := basePlan()
+	p.Operations, p.HealAt = nil, 10*time.Second
+	for i := range int(p.HealAt / every) {
+		p.Operations = append(p.Operations, plan.Operation{
+			At: time.Duration(i) * every, Client: 1 + i%2, Kind: history.Put, Key: fmt.Sprint("k", i%20), Value: fmt.Sprint(i),
+		})
+	}
+	return p
+}
+
+// mustPass executes a plan, which must be valid and must pass.
+func mustPass(t *testing.T, p *plan.Plan) *run.Result {
+	t.Helper()
 	require.NoError(t, p.Validate())
-	return run.Execute(p, run.Options{}).Verdict.Outcome
+	r := run.Execute(p, run.Options{})
+	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	return r
 }
 
 // Goal: a fault-free run passes, so that the tests below fail for their own reasons.
 func TestFaultFreeRunPasses(t *testing.T) {
-	require.Equal(t, verdict.Pass, outcome(t, basePlan()))
+	mustPass(t, basePlan())
 }
 
 // Goal: a run in which nothing happened is inconclusive (RUN-3). Method: no operations.
 func TestRunWithoutOperationsIsVacuous(t *testing.T) {
 	p := basePlan()
 	p.Operations = nil
-	require.Equal(t, verdict.Vacuous, outcome(t, p))
+	require.NoError(t, p.Validate())
+	require.Equal(t, verdict.Vacuous, run.Execute(p, run.Options{}).Verdict.Outcome)
 }
 
 // Goal: operations that do not succeed after healing are a liveness violation. Method: the request

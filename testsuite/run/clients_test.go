@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -23,9 +22,7 @@ func underClientFault(t *testing.T, f plan.Fault) (r *Result, during []history.O
 	for i := range p.Operations {
 		p.Operations[i].Client = 1 + i%2
 	}
-	require.NoError(t, p.Validate())
-	r = Execute(p, Options{})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	r = mustPass(t, p, Options{})
 	require.EqualValues(t, 1, r.Verdict.Evidence.Count(f.Kind.Counter()), "it bites")
 	for _, op := range r.History.Operations {
 		if at := time.Duration(op.CallTime); op.Client == 1 && at >= f.At && at < f.At+f.For {
@@ -68,9 +65,7 @@ func TestSilentClientCallsNothing(t *testing.T) {
 func TestCrashedClientLeavesUnknownOutcomesAndASession(t *testing.T) {
 	p := quiet(plan.Fault{Kind: plan.Pause, At: 290 * time.Millisecond, For: 100 * time.Millisecond, Leader: true, Targets: []int{1}})
 	p.Faults = append(p.Faults, plan.Fault{Kind: plan.CrashClient, At: 350 * time.Millisecond, For: time.Millisecond, Param: 1})
-	require.NoError(t, p.Validate())
-	r := Execute(p, Options{})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	r := mustPass(t, p, Options{})
 	require.EqualValues(t, 1, r.Verdict.Evidence.Count(plan.CrashClient.Counter()))
 	unknown, later := 0, 0
 	for _, op := range r.History.Operations {
@@ -97,9 +92,7 @@ func TestOperationsOnSeveralKeysAreJudgedKeyByKey(t *testing.T) {
 		{At: 800 * time.Millisecond, Client: 1, Kind: history.Put, Key: "a", Value: "a2", Also: []plan.Item{{Kind: history.Erase, Key: "b"}}},
 		{At: 900 * time.Millisecond, Client: 1, Kind: history.Get, Key: "a", Scan: 1},
 	}
-	require.NoError(t, p.Validate())
-	r := Execute(p, Options{})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	r := mustPass(t, p, Options{})
 	var saw []string
 	for _, op := range r.History.Operations[:8] {
 		require.Equal(t, history.OK, op.Outcome)
@@ -142,8 +135,7 @@ func TestFloodFillsTheTableOfSessions(t *testing.T) {
 // two partitions, and answers that would be wrong.
 func TestStrayClientIsRefused(t *testing.T) {
 	p := suited(plan.StrayClient)
-	r := Execute(p, Options{})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	r := mustPass(t, p, Options{})
 	require.Positive(t, r.Verdict.Evidence.Count(plan.StrayClient.Counter()))
 
 	run := &runner{plan: p, world: netsim.New(1, netsim.Config{})}

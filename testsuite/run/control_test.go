@@ -14,14 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-func mustPass(t *testing.T, p *plan.Plan, o Options) *verdict.Evidence {
-	t.Helper()
-	require.NoError(t, p.Validate())
-	v := Execute(p, o).Verdict
-	require.Equal(t, verdict.Pass, v.Outcome, "%v %v", v.Reasons, v.Violations)
-	return &v.Evidence
-}
-
 // Goal: the loss and the delay of single kinds of messages hit those kinds, and no others. Method:
 // look at each message while the fault is active, and afterwards.
 func TestFaultsOfMessageKindsHitOnlyThose(t *testing.T) {
@@ -62,7 +54,7 @@ func TestOutsidersChangeAndLearnNothing(t *testing.T) {
 	p.Nodes, p.Spares, p.HealAt = 4, 0, 5*time.Second
 	p.Faults[0].Param, p.Faults[0].For = 1, p.HealAt
 	p.Faults = append(p.Faults, plan.Fault{At: p.Faults[0].At, For: time.Second, Kind: plan.Retire, Targets: []int{4}})
-	evidence := mustPass(t, p, Options{})
+	evidence := mustPass(t, p, Options{}).Verdict.Evidence
 	for _, what := range []string{"messages of unknown nodes", "messages of removed nodes", "secrets", "targets", "configurations", "stored tables"} {
 		require.Positive(t, evidence.Count("rules: "+what+" checked"), what)
 	}

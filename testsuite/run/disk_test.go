@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -40,6 +41,15 @@ func quiet(f plan.Fault) *plan.Plan {
 		p.Faults = []plan.Fault{f}
 	}
 	return p
+}
+
+// mustPass executes a plan, which must be valid and must pass.
+func mustPass(t *testing.T, p *plan.Plan, o Options) *Result {
+	t.Helper()
+	require.NoError(t, p.Validate())
+	r := Execute(p, o)
+	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v %v", r.Verdict.Reasons, r.Verdict.Violations)
+	return r
 }
 
 // Goal: each fault of a disk has its effect in time, and counts only then (RUN-3). Method: each
@@ -96,9 +106,7 @@ func TestNodesRefuseEachOthersDisks(t *testing.T) {
 	swap := plan.Fault{At: 500 * time.Millisecond, For: 100 * time.Millisecond, Kind: plan.SwapDisks, Leader: true, Targets: []int{1}}
 	p := quiet(swap)
 	for range 2 {
-		require.NoError(t, p.Validate())
-		r := Execute(p, Options{})
-		require.EqualValues(t, "pass", r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+		r := mustPass(t, p, Options{})
 		require.EqualValues(t, 1, r.Verdict.Evidence.Count(plan.SwapDisks.Counter()), "both refuse")
 		wipe := plan.Fault{At: 450 * time.Millisecond, For: 200 * time.Millisecond, Kind: plan.Wipe, Targets: []int{2}}
 		swap.Leader = false

@@ -21,9 +21,7 @@ func TestForgedOrdersDestroyNothing(t *testing.T) {
 	for sender := range int64(2) {
 		p := suited(plan.ForgedOrder)
 		p.Nodes, p.Spares, p.Faults[0].Param = 4, 0, sender
-		require.NoError(t, p.Validate())
-		r := Execute(p, Options{})
-		require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+		r := mustPass(t, p, Options{})
 		require.EqualValues(t, 1, r.Verdict.Evidence.Count(plan.ForgedOrder.Counter()))
 	}
 }
