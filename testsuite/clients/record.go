@@ -8,7 +8,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 )
 
 // entry is an operation whose call is recorded in the ledger.
@@ -55,7 +54,7 @@ func (a *actor) enter(front string, op *client.Op) *entry {
 
 // fastestClock returns by how many parts per million a clock may run fast, according to the plan or
 // the default of --max-clock-drift.
-func (r *Run) fastestClock() int64 { return max(mixed.FastestClock(r.plan), 10_000) }
+func (r *Run) fastestClock() int64 { return max(r.plan.FastestClock(), 10_000) }
 
 // minLifetime returns how long a key with a TTL lives at least.
 func (r *Run) minLifetime(ttl time.Duration) time.Duration {

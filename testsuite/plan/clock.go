@@ -94,3 +94,13 @@ func jump(a *ActiveFault) {
 		a.Seen++
 	}
 }
+
+// FastestClock returns by how many parts per million a node's clock runs fast at most.
+func (p *Plan) FastestClock() (ppm int64) {
+	for i := range p.Faults {
+		if f := &p.Faults[i]; f.Kind == ClockDrift {
+			ppm = max(ppm, f.Param)
+		}
+	}
+	return ppm
+}

@@ -90,6 +90,28 @@ func (c *Client) complete(d *core.Completion) {
 	}
 }
 
+// Release makes a client end the reservation of a transaction's attempt, if it has one.
+func (r *Run) Release(client int, txn *core.TxnRun) {
+	if op, needed := txn.Release(); needed {
+		r.Inject(client, (&release{op}).begin)
+	}
+}
+
+// release is the call of Run.Release.
+type release struct{ op core.Op }
+
+func (r *release) begin(c *Client) {
+	r.op.Deadline = c.Deadline()
+	c.Begin(r)
+	c.Submit(r, r.op)
+}
+
+// Complete implements Call.
+func (*release) Complete(*Client, *core.Completion) bool { return true }
+
+// Abandon implements Call.
+func (*release) Abandon(*Client) {}
+
 var outcomes = map[core.Outcome]history.Outcome{
 	core.OK: history.OK, core.Failed: history.Failed, core.Unknown: history.Unknown,
 }

@@ -152,6 +152,15 @@ func (r *Run) InjectAt(at time.Duration, client int, start func(*Client)) {
 	r.World.At(env.Instant(at), func() { r.Inject(client, start) })
 }
 
+// InjectAfter calls Inject after a delay, and keeps the run from ending meanwhile.
+func (r *Run) InjectAfter(delay time.Duration, client int, start func(*Client)) {
+	r.AddWork()
+	r.World.After(delay, func() {
+		r.DoneWork()
+		r.Inject(client, start)
+	})
+}
+
 // AddWork keeps the run from ending until DoneWork is called.
 func (r *Run) AddWork() { r.pending++ }
 

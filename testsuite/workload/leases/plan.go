@@ -82,11 +82,5 @@ func (w definition) Prefix(p *plan.Plan, prefix string) {
 // minLifetime returns how long a key with a TTL lives at least, given the fastest clock of any
 // node.
 func minLifetime(p *plan.Plan, ttl time.Duration) time.Duration {
-	ppm := int64(0)
-	for i := range p.Faults {
-		if f := &p.Faults[i]; f.Kind == plan.ClockDrift {
-			ppm = max(ppm, f.Param)
-		}
-	}
-	return time.Duration(float64(ttl) / (1 + float64(ppm)/1e6))
+	return time.Duration(float64(ttl) / (1 + float64(p.FastestClock())/1e6))
 }

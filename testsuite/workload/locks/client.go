@@ -100,12 +100,10 @@ func (l *lockClient) report(v violation) {
 // after calls fn as an input of the client after a delay, unless l.wanted has changed by then.
 func (l *lockClient) after(d time.Duration, fn func()) {
 	wanted := l.wanted
-	l.run.World.After(d, func() {
-		l.proc.Inject(func(env.Program) {
-			if l.wanted == wanted {
-				fn()
-			}
-		})
+	l.later(d, func() {
+		if l.wanted == wanted {
+			fn()
+		}
 	})
 }
 
@@ -326,12 +324,10 @@ func (l *lockClient) write() {
 	w, guard := l.wanted, l.wanted.lock.Guard()
 	key := l.layout.Near([]byte(guardedKey(l.Name)), guard.Key)
 	value := strconv.AppendUint(nil, guard.ExpectVersion, 10)
-	l.run.World.After(l.WriteEvery, func() {
-		l.proc.Inject(func(env.Program) {
-			op := core.Op{Kind: core.Batch, Items: []core.Item{guard, {Kind: core.Put, Key: key, Value: value}}}
-			op.Deadline = l.deadline()
-			l.call(op, &lockCall{of: w, guarded: true})
-		})
+	l.later(l.WriteEvery, func() {
+		op := core.Op{Kind: core.Batch, Items: []core.Item{guard, {Kind: core.Put, Key: key, Value: value}}}
+		op.Deadline = l.deadline()
+		l.call(op, &lockCall{of: w, guarded: true})
 	})
 	l.after(l.WriteEvery, l.write)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/model"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
@@ -67,31 +66,12 @@ func (d *driver) startModel() {
 	p := d.run.Plan
 	limits := cluster.NodeLimits(p).Limits
 	cfg := model.ConfigFor(&limits)
-	cfg.Keys, cfg.ExactTimes, cfg.MaxClockDrift = Keys(d.calls), true, FastestClock(p)
+	cfg.Keys, cfg.ExactTimes, cfg.MaxClockDrift = Keys(d.calls), true, p.FastestClock()
 	d.model = model.New(cfg)
 	d.run.Oracle.OnEntry(d.committed)
 }
 
-// FastestClock returns by how many parts per million a node's clock runs fast at most.
-func FastestClock(p *plan.Plan) (ppm int64) {
-	for i := range p.Faults {
-		if f := &p.Faults[i]; f.Kind == plan.ClockDrift {
-			ppm = max(ppm, f.Param)
-		}
-	}
-	return ppm
-}
-
 func (d *driver) now() time.Duration { return time.Duration(d.run.World.Now()) }
-
-// injectAfter starts a call of a client after a delay, and keeps the run from ending meanwhile.
-func (d *driver) injectAfter(delay time.Duration, client int, start func(*workload.Client)) {
-	d.run.AddWork()
-	d.run.World.After(delay, func() {
-		d.run.DoneWork()
-		d.run.Inject(client, start)
-	})
-}
 
 func (d *driver) committed(e *oracle.CommittedEntry) {
 	d.run.Oracle.Check(d.model.Apply(&model.Entry{
@@ -272,7 +252,7 @@ func (s *scan) Complete(c *workload.Client, done *core.Completion) bool {
 		return false
 	}
 	cursor := r.Cursor
-	s.driver.injectAfter(s.spec.Pause, s.spec.Client, func(c *workload.Client) {
+	s.driver.run.InjectAfter(s.spec.Pause, s.spec.Client, func(c *workload.Client) {
 		c.Begin(s)
 		s.next(c, cursor)
 	})

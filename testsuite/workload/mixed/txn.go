@@ -138,7 +138,7 @@ func (t *txn) retry(c *workload.Client, step core.TxnStep) {
 	if t.run.Result().Attempts == maxAttempts {
 		return
 	}
-	t.driver.injectAfter(step.Until.Sub(c.Host.Now()), t.spec.Client, t.attempt)
+	t.driver.run.InjectAfter(step.Until.Sub(c.Host.Now()), t.spec.Client, t.attempt)
 }
 
 // Complete implements workload.Call.

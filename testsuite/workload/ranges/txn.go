@@ -1,8 +1,6 @@
 package ranges
 
 import (
-	"time"
-
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
@@ -79,7 +77,7 @@ func (t *txn) proceed(c *workload.Client, step core.TxnStep, results []core.Item
 		t.fail(core.Failed, nil)
 		t.driver.conflicts++
 		if result.Attempts < maxAttempts {
-			t.after(step.Until.Sub(c.Host.Now()), t.begin)
+			t.driver.run.InjectAfter(step.Until.Sub(c.Host.Now()), t.call.Client, t.begin)
 		}
 	case step.Action != core.TxnDone:
 		t.step, step.Op.Deadline = step, c.Deadline()
@@ -96,35 +94,8 @@ func (t *txn) proceed(c *workload.Client, step core.TxnStep, results []core.Item
 		}
 		t.succeed(nil, nil)
 	}
-	if op, needed := t.run.Release(); needed {
-		t.driver.run.Inject(t.call.Client, (&release{op}).begin)
-	}
+	t.driver.run.Release(t.call.Client, t.run)
 	return true
-}
-
-// release is a call that ends the reservation of an attempt.
-type release struct{ op core.Op }
-
-func (r *release) begin(c *workload.Client) {
-	r.op.Deadline = c.Deadline()
-	c.Begin(r)
-	c.Submit(r, r.op)
-}
-
-// Complete implements workload.Call.
-func (*release) Complete(*workload.Client, *core.Completion) bool { return true }
-
-// Abandon implements workload.Call.
-func (*release) Abandon(*workload.Client) {}
-
-// after continues the transaction after a delay, and keeps the run from ending meanwhile.
-func (t *txn) after(delay time.Duration, start func(*workload.Client)) {
-	run := t.driver.run
-	run.AddWork()
-	run.World.After(delay, func() {
-		run.DoneWork()
-		run.Inject(t.call.Client, start)
-	})
 }
 
 // Complete implements workload.Call.
@@ -135,7 +106,7 @@ func (t *txn) Complete(c *workload.Client, done *core.Completion) bool {
 	case done.Err != nil:
 		step = t.run.Finish(done.Err)
 	case t.call.Think > 0:
-		t.after(t.call.Think, func(c *workload.Client) { t.resume(c, step) })
+		t.driver.run.InjectAfter(t.call.Think, t.call.Client, func(c *workload.Client) { t.resume(c, step) })
 		return true
 	}
 	return t.proceed(c, step, done.Result.Items)

@@ -105,9 +105,7 @@ func (t *interactive) Complete(c *workload.Client, d *core.Completion) bool {
 			t.recordFailure(result.Outcome, result.Err)
 		}
 	}
-	if op, needed := t.txn.Release(); needed {
-		t.driver.run.Inject(t.Client, (&release{op}).begin)
-	}
+	t.driver.run.Release(t.Client, t.txn)
 	return true
 }
 
@@ -136,13 +134,8 @@ func (t *interactive) retry(c *workload.Client, at env.Instant) {
 		t.txn.Cancel()
 		return
 	}
-	run := t.driver.run
 	t.driver.retries++
-	run.AddWork()
-	run.World.After(at.Sub(c.Host.Now()), func() {
-		run.DoneWork()
-		run.Inject(t.Client, t.begin)
-	})
+	t.driver.run.InjectAfter(at.Sub(c.Host.Now()), t.Client, t.begin)
 }
 
 // Abandon implements workload.Call. Only a commit can have an effect.

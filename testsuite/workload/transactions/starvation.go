@@ -5,11 +5,9 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
-	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 // Starvation is the oracle that requires a transaction to get its turn after two conflicts, however
@@ -110,18 +108,3 @@ func (r *rival) next() {
 	}
 	run.Inject(t.Client, (&oneShot{attempt: attempt{Transaction: t, driver: v.driver}, then: r.next}).begin)
 }
-
-// release is a call that ends the reservation of an attempt.
-type release struct{ op core.Op }
-
-func (r *release) begin(c *workload.Client) {
-	r.op.Deadline = c.Deadline()
-	c.Begin(r)
-	c.Submit(r, r.op)
-}
-
-// Complete implements workload.Call.
-func (*release) Complete(*workload.Client, *core.Completion) bool { return true }
-
-// Abandon implements workload.Call.
-func (*release) Abandon(*workload.Client) {}
