@@ -194,9 +194,6 @@ func (a *actor) counted(front string, do func() reply) reply {
 	if underFault && r.cfg.UnderFault() {
 		r.count(CounterUnderFault, 1)
 	}
-	if r.cfg.Acknowledged != nil {
-		r.cfg.Acknowledged()
-	}
 	return got
 }
 

@@ -51,7 +51,7 @@ func newBackups(r *Run) driver {
 // start has nothing to do, because the snapshots of the plan say which of them become backups.
 func (*backupDriver) start() {}
 
-// Export returns one of the run's backups, for the Config.Restore of a run of Plan.Restored. It
+// Export returns one of the run's backups, which a run of Plan.Restored passes to Restore. It
 // returns nil if the run has no backup. The result has only the keys of the workloads: whoever
 // wrote the others would write them again in the restored cluster, without its ledger knowing.
 func (r *Run) Export() *Backup {

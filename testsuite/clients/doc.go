@@ -9,8 +9,9 @@
 // opens no sockets or files of its own, so it works both against real processes and inside a
 // testing/synctest bubble.
 //
-//	run, err := clients.Start(ctx, cfg)
+//	run, err := clients.New(ctx, cfg)
 //	defer run.Close()
+//	run.Begin()
 //	run.Wait()            // meanwhile the caller injects faults, and heals them
 //	err = run.Finish(ctx) // the final operations must succeed
 //	result := run.Check()

@@ -27,15 +27,15 @@ type heir struct {
 	done chan error
 }
 
-// RestoreAndCheck restores cfg.Restore into a new cluster, and checks it without running workloads.
+// RestoreAndCheck restores a backup into a new cluster, and checks it without running workloads.
 // An error means that the cluster did not serve before ctx ended.
-func RestoreAndCheck(ctx context.Context, cfg Config) (*Result, error) {
+func RestoreAndCheck(ctx context.Context, cfg Config, b *Backup) (*Result, error) {
 	r, err := New(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	r.drivers = nil
-	if err = r.Restore(ctx, cfg.Restore); err == nil {
+	if err = r.Restore(ctx, b); err == nil {
 		r.Begin()
 		err = r.Finish(ctx)
 	}

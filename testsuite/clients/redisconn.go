@@ -16,6 +16,15 @@ import (
 // command is a Redis command with its arguments.
 type command []string
 
+// AppendRedisCommand appends the encoding of a Redis command.
+func AppendRedisCommand(data []byte, args ...string) []byte {
+	data = resp.AppendArray(data, len(args))
+	for _, arg := range args {
+		data = resp.AppendBulk(data, arg)
+	}
+	return data
+}
+
 // redisConns are the Redis connections of a client. Its operations share one connection to each
 // node, so concurrent operations form a pipeline.
 type redisConns struct {
@@ -173,10 +182,7 @@ func (c *redisConn) write() {
 		}
 		var data []byte
 		for _, cmd := range x.commands {
-			data = resp.AppendArray(data, len(cmd))
-			for _, arg := range cmd {
-				data = resp.AppendBulk(data, arg)
-			}
+			data = AppendRedisCommand(data, cmd...)
 		}
 		select {
 		case c.awaited <- x:

@@ -37,17 +37,11 @@ type Config struct {
 	// DialGRPC returns a new connection from a client to a node, without waiting for it. The run
 	// closes it. If DialGRPC is nil, the gRPC calls are not used directly.
 	DialGRPC func(client, node int) (*grpc.ClientConn, error)
-	// Acknowledged is called, from any goroutine, whenever an operation has succeeded. It may be
-	// nil.
-	Acknowledged func()
 	// RedisReplied is called, from any goroutine, with each reply to a Redis command. It may be
 	// nil.
 	RedisReplied func(command string, reply any)
 	// UnderFault reports whether a fault is active, for CounterUnderFault. It may be nil.
 	UnderFault func() bool
-	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
-	// may be nil.
-	Restore *Backup
 	// Upgraded reports whether the whole cluster has reached the highest feature level. If it is
 	// nil, that is assumed unless the plan has an upgrade.
 	Upgraded func() bool
@@ -88,23 +82,7 @@ type Run struct {
 	evidence   verdict.Evidence
 }
 
-// Start connects the clients and starts the workloads. Time 0 of the plan is when Start returns.
-// The workloads stop when ctx ends.
-func Start(ctx context.Context, cfg Config) (*Run, error) {
-	r, err := New(ctx, cfg)
-	if err != nil {
-		return nil, err
-	}
-	if cfg.Restore != nil {
-		if err := r.Restore(ctx, cfg.Restore); err != nil {
-			return nil, errors.Join(err, r.Close())
-		}
-	}
-	r.Begin()
-	return r, nil
-}
-
-// New only connects the clients. Restore and Begin do the rest of Start.
+// New connects the clients. They stop when ctx ends.
 func New(ctx context.Context, cfg Config) (*Run, error) {
 	cfg.Scale = cmp.Or(cfg.Scale, 1)
 	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder()}
@@ -149,7 +127,7 @@ func (r *Run) Ready(ctx context.Context) error {
 	return nil
 }
 
-// Begin starts the workloads of a run from New.
+// Begin starts the workloads. Time 0 of the plan is when it is called.
 func (r *Run) Begin() {
 	r.began = time.Now()
 	for _, d := range r.drivers {

@@ -106,8 +106,8 @@ func execute(t *testing.T, p *plan.Plan, restore *Backup) (*Result, *Backup, err
 	}
 	time.Sleep(2 * time.Second)
 	machine := network.Start(ip(100))
-	run, err := Start(t.Context(), Config{
-		Plan: p, Restore: restore,
+	run, err := New(t.Context(), Config{
+		Plan:    p,
 		Connect: func(int) client.Config { return client.Config{Endpoints: endpoints, Dialer: machine.Dial} },
 		DialRedis: func(ctx context.Context, _, node int) (net.Conn, error) {
 			return machine.Dial(ctx, address(node, 6379))
@@ -116,6 +116,10 @@ func execute(t *testing.T, p *plan.Plan, restore *Backup) (*Result, *Backup, err
 	})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, run.Close()) }()
+	if restore != nil {
+		require.NoError(t, run.Restore(t.Context(), restore))
+	}
+	run.Begin()
 	for _, cut := range []int{0, 1 + int(p.Seed%nodes), 0} {
 		setLinks(0.004, cut)
 		time.Sleep(p.HealAt / 3)

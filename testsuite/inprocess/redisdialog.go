@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -86,17 +87,8 @@ func (d *redisDialog) exchange(data []byte) (reply any) {
 	return reply
 }
 
-// appendCommand appends the encoding of a Redis command.
-func appendCommand(data []byte, args ...string) []byte {
-	data = resp.AppendArray(data, len(args))
-	for _, arg := range args {
-		data = resp.AppendBulk(data, arg)
-	}
-	return data
-}
-
 func (d *redisDialog) send(args ...string) any {
-	reply := d.exchange(appendCommand(nil, args...))
+	reply := d.exchange(clients.AppendRedisCommand(nil, args...))
 	if !d.ended {
 		d.node.cluster.run.noteRedisReply(args[0], reply)
 	}

@@ -50,10 +50,10 @@ func newRestoration(r *Run) *Activity {
 		}
 		defer n.Stop()
 		res, err := clients.RestoreAndCheck(ctx, clients.Config{
-			Plan: p, Restore: r.backup,
+			Plan:     p,
 			Connect:  func(int) client.Config { return operator.Config() },
 			DialGRPC: func(_, _ int) (*grpc.ClientConn, error) { return operator.DialGRPC(n) },
-		})
+		}, r.backup)
 		if res != nil {
 			r.adopt(&res.Case)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -101,7 +102,7 @@ func redisAdmission(reply any) admission {
 func (r *redisVisitor) send(commands ...guardedCommand) (replies []any) {
 	var data []byte
 	for _, c := range commands {
-		data = appendCommand(data, c.args...)
+		data = clients.AppendRedisCommand(data, c.args...)
 	}
 	err := r.conn.SetDeadline(time.Now().Add(2 * time.Second))
 	if err == nil {

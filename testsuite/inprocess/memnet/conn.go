@@ -226,7 +226,6 @@ func (c *conn) send(data []byte, now time.Time) {
 		return
 	}
 	r.stats.Writes++
-	r.stats.Bytes += int64(len(data))
 	if r.Blocked {
 		r.stats.Blocked++
 	}
@@ -262,7 +261,6 @@ func (c *conn) push(seg segment, now time.Time) {
 	}
 	if rate := s.route.BytesPerSecond; rate > 0 {
 		if s.busy.After(now) {
-			s.route.stats.Throttled++
 			now = s.busy
 		}
 		now = now.Add(time.Duration(int64(len(seg.data)) * int64(time.Second) / rate))

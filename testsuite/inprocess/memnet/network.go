@@ -29,12 +29,10 @@ type Link struct {
 
 // Stats counts what happened on links.
 type Stats struct {
-	// Connections counts the established connections, and Bytes what was written to them.
-	Connections, Bytes int64
+	// Connections counts the established connections, and Writes all writes to them.
+	Connections, Writes int64
 	// Blocked counts the writes and connection attempts that a blocked link held back or rejected.
 	Blocked int64
-	// Writes counts all writes, and Throttled those that waited for an earlier write.
-	Writes, Throttled int64
 	// Broken counts the connections that Link.Break broke, and TimedOut those that reached
 	// Options.UserTimeout.
 	Broken, TimedOut int64
@@ -42,10 +40,8 @@ type Stats struct {
 
 func (s *Stats) add(o *Stats) {
 	s.Connections += o.Connections
-	s.Bytes += o.Bytes
 	s.Blocked += o.Blocked
 	s.Writes += o.Writes
-	s.Throttled += o.Throttled
 	s.Broken += o.Broken
 	s.TimedOut += o.TimedOut
 }
