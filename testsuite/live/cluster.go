@@ -209,7 +209,7 @@ func (c *Cluster) Args(id uint64, flags ...string) []string {
 	if n.wiped {
 		args = append(args, "--rejoin")
 		if id > uint64(c.cfg.InitialMembers) {
-			args = append(args, "--join", strings.Join(c.Endpoints(), ","))
+			args = append(args, "--join", c.endpointsLocked())
 		}
 	}
 	return append(append(args, c.cfg.Flags...), flags...)
@@ -235,28 +235,28 @@ func (c *Cluster) Status(ctx context.Context, id uint64) (*kvpb.NodeStatus, erro
 	return s, err
 }
 
-// reach returns the connection to a running node, and the number of its start.
-func (c *Cluster) reach(id uint64) (*grpc.ClientConn, int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := c.node(id)
-	if n.proc == nil || n.paused {
-		return nil, n.starts, fmt.Errorf("live: node %d does not run", id)
-	}
-	return n.proc.conn, n.starts, nil
-}
-
 // ask also returns which start of the node answered.
 func (c *Cluster) ask(ctx context.Context, id uint64) (*kvpb.NodeStatus, int, error) {
-	conn, start, err := c.reach(id)
-	if err != nil {
-		return nil, start, err
+	return callNode(ctx, c, id, "status of", kvpb.ClusterClient.Status)
+}
+
+// clusterMethod is a unary method of kvpb.ClusterClient.
+type clusterMethod[In, Out any] func(kvpb.ClusterClient, context.Context, *In, ...grpc.CallOption) (*Out, error)
+
+// callNode sends an empty request to a running node, and also returns the number of its start.
+func callNode[In, Out any](ctx context.Context, c *Cluster, id uint64, what string, method clusterMethod[In, Out]) (*Out, int, error) {
+	n := c.node(id)
+	c.mu.Lock()
+	proc, paused, start := n.proc, n.paused, n.starts
+	c.mu.Unlock()
+	if proc == nil || paused {
+		return nil, start, fmt.Errorf("live: node %d does not run", id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	s, err := kvpb.NewClusterClient(conn).Status(ctx, &kvpb.StatusRequest{})
+	out, err := method(kvpb.NewClusterClient(proc.conn), ctx, new(In))
 	if err != nil {
-		return nil, start, fmt.Errorf("live: status of node %d: %w", id, err)
+		return nil, start, fmt.Errorf("live: %s node %d: %w", what, id, err)
 	}
-	return s, start, nil
+	return out, start, nil
 }

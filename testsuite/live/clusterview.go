@@ -18,15 +18,21 @@ func (c *Cluster) Ids() []uint64 {
 	return c.those(func(n *node) bool { return !n.outside })
 }
 
-// Endpoints are the addresses of all members.
-func (c *Cluster) Endpoints() []string {
-	var out []string
+// endpoints returns the addresses of all members, as the value of a flag.
+func (c *Cluster) endpoints() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.endpointsLocked()
+}
+
+func (c *Cluster) endpointsLocked() string {
+	var addresses []string
 	for _, n := range c.nodes {
 		if !n.outside {
-			out = append(out, n.address)
+			addresses = append(addresses, n.address)
 		}
 	}
-	return out
+	return strings.Join(addresses, ",")
 }
 
 // Up are the members that run and are not paused.

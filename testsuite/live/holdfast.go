@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -91,7 +90,7 @@ func (h *Holdfast) Begin(ctx context.Context) error {
 // and needs --join again.
 func (h *Holdfast) Start(_ context.Context, id uint64) error {
 	if id > uint64(len(h.initialMembers)) {
-		return h.Launch(id, "--join", strings.Join(h.Endpoints(), ","))
+		return h.Launch(id, "--join", h.endpoints())
 	}
 	return h.Launch(id)
 }
@@ -195,7 +194,7 @@ func (h *Holdfast) Change(ctx context.Context, f *plan.Fault, id uint64) (undo f
 
 // enlist is Enlist, and ends the process if that fails.
 func (h *Holdfast) enlist(ctx context.Context, id uint64) error {
-	if n := h.node(id); !n.outside {
+	if slices.Contains(h.Ids(), id) {
 		return fmt.Errorf("live: node %d is a member", id)
 	}
 	return errors.Join(h.Enlist(ctx, id), h.abandon())

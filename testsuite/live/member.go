@@ -15,7 +15,7 @@ const operatorTime = time.Minute
 
 // operate runs `holdfast cluster …` as an operator would.
 func (c *Cluster) operate(ctx context.Context, args ...string) error {
-	args = append(append([]string{"cluster"}, args...), "--endpoints", strings.Join(c.Endpoints(), ","), "--wait", operatorTime.String())
+	args = append(append([]string{"cluster"}, args...), "--endpoints", c.endpoints(), "--wait", operatorTime.String())
 	exit, err := Exec(ctx, "", c.cfg.Binary, args...)
 	if err == nil && exit.Code != 0 {
 		err = fmt.Errorf("live: holdfast %s: %s", strings.Join(args, " "), exit)
@@ -30,7 +30,7 @@ func (c *Cluster) Grow(ctx context.Context) error {
 		return fmt.Errorf("live: all %d nodes are members", len(c.nodes))
 	}
 	id := outside[0]
-	if err := c.Start(ctx, id, "--join", strings.Join(c.Endpoints(), ",")); err != nil {
+	if err := c.Start(ctx, id, "--join", c.endpoints()); err != nil {
 		return err
 	}
 	if err := c.operate(ctx, "add", fmt.Sprintf("%d=%s", id, c.node(id).public)); err != nil {
@@ -42,7 +42,7 @@ func (c *Cluster) Grow(ctx context.Context) error {
 
 // Enlist starts a node that joins by itself.
 func (c *Cluster) Enlist(ctx context.Context, id uint64) error {
-	if err := c.Start(ctx, id, "--join", strings.Join(c.Endpoints(), ",")); err != nil {
+	if err := c.Start(ctx, id, "--join", c.endpoints()); err != nil {
 		return err
 	}
 	c.setOutside(id, false)

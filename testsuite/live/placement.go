@@ -30,17 +30,7 @@ func (c *Cluster) driver(ctx context.Context) (uint64, *kvpb.PlacementResponse, 
 
 // askPlacement returns a node's table, and which start of the node answered.
 func (c *Cluster) askPlacement(ctx context.Context, id uint64) (*kvpb.PlacementResponse, int, error) {
-	conn, start, err := c.reach(id)
-	if err != nil {
-		return nil, start, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
-	resp, err := kvpb.NewClusterClient(conn).Placement(ctx, &kvpb.PlacementRequest{})
-	if err != nil {
-		return nil, start, fmt.Errorf("live: placement by node %d: %w", id, err)
-	}
-	return resp, start, nil
+	return callNode(ctx, c, id, "placement by", kvpb.ClusterClient.Placement)
 }
 
 // AtRest waits until all partitions are on exactly these nodes, and nothing moves.

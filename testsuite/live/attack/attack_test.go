@@ -189,9 +189,7 @@ func TestEachKindNeedsItsEvidence(t *testing.T) {
 // Method: a node is paused when it asks for votes, which it does only once the others are killed.
 func TestFaultsWaitForTheirTrigger(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	binary := program(t)
 	const ms = time.Millisecond
 	p := DrawRegisters(2, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network, p.Operations = 3, 0, 6*time.Second, plan.Network{FIFO: true}, p.Operations[:20]
@@ -202,8 +200,6 @@ func TestFaultsWaitForTheirTrigger(t *testing.T) {
 		{At: 500 * ms, For: 3 * time.Second, Kind: plan.Kill, Targets: []int{2}},
 	}
 	require.NoError(t, p.Validate())
-	binary, err := live.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
 	pausedCandidate := func(res *Result) bool {
 		return res.Verdict.Evidence.Count(plan.CounterTriggered) == 1 && slices.ContainsFunc(res.Course.Before(), func(e events.Event) bool {
 			return e.Kind == events.Fault && e.Name == plan.Pause.Name && e.Targets[0] == 3
@@ -212,6 +208,17 @@ func TestFaultsWaitForTheirTrigger(t *testing.T) {
 	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, pausedCandidate)
 	require.True(t, pausedCandidate(res))
 	require.Empty(t, res.Verdict.Violations)
+}
+
+// program builds the holdfast program, or skips the test with -short.
+func program(t *testing.T) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	binary, err := live.Build(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	return binary
 }
 
 // playReal plays a plan to a cluster of real servers.
@@ -243,9 +250,7 @@ func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64, options 
 // directory is read back.
 func TestMembersChangeUnderAttack(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	binary := program(t)
 	p := DrawRegisters(2, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 1, 4*time.Second, plan.Network{FIFO: true}
 	p.Operations, p.Settings.OperationTimeout = p.Operations[:200], 10*time.Minute
@@ -261,9 +266,6 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 		{At: 3 * time.Second, Kind: plan.AddNode, Targets: []int{4}},
 	}
 	require.NoError(t, p.Validate())
-	dir := t.TempDir()
-	binary, err := live.Build(t.Context(), dir)
-	require.NoError(t, err)
 	// Only the Go client retries, and only through target.Client does no operation give up early.
 	res := playReal(t, binary, p, func(r *Run) { r.RegistersOnly = true })
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
@@ -276,7 +278,7 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 		require.Equal(t, history.OK, op.Outcome, "%s of %s: %s", op.Kind, op.Key, op.Error)
 	}
 
-	kept := filepath.Join(dir, "kept")
+	kept := filepath.Join(t.TempDir(), "kept")
 	require.NoError(t, res.Write(kept))
 	var s Summary
 	text, err := os.ReadFile(filepath.Join(kept, "live.json"))

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -69,9 +68,7 @@ func TestMostDrawnPlansHaveABlackout(t *testing.T) {
 // with it. One node is already down when the blackout comes.
 func TestServersSurvivePowerLosses(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	binary := program(t)
 	if err := sandbox.Check(); errors.Is(err, sandbox.ErrUnavailable) {
 		t.Skip(err)
 	}
@@ -86,8 +83,6 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 		{At: 2500 * ms, For: 100 * ms, Kind: plan.PowerLoss, Leader: true, Targets: []int{1}},
 	}
 	require.NoError(t, p.Validate())
-	binary, err := live.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
 	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
 		v := res.Verdict
 		return v.Outcome != verdict.Vacuous && (v.Outcome != verdict.Pass || v.Evidence.Count(faults.CounterLostBytes) > 0)

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -54,9 +53,7 @@ func TestWhatIsFoundAtRestIsJudged(t *testing.T) {
 // short run of real servers; the placement at rest is compared, and so are the tables before.
 func TestPartitionsAreWhereTheyAreToBe(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	binary := program(t)
 	p := DrawRegisters(12, true)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 1, 3*time.Second, plan.Network{FIFO: true}
 	p.Operations = p.Operations[:100]
@@ -66,8 +63,6 @@ func TestPartitionsAreWhereTheyAreToBe(t *testing.T) {
 		{At: 2 * time.Second, Kind: plan.Reweight, Targets: []int{2}, Param: 50},
 	}
 	require.NoError(t, p.Validate())
-	binary, err := live.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
 	res := playReal(t, binary, p)
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
 	for _, name := range []string{"placements at rest compared", "tables of partitions compared"} {
