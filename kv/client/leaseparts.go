@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
@@ -45,10 +46,7 @@ func (c *Client) RevokeLease(ctx context.Context, id uint64, keys [][]byte) (fou
 				return found, err
 			}
 			found = true
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done(): // the next attempt reports that
-			}
+			sleep.For(ctx, pause) // if ctx has ended, the next attempt reports that
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -159,12 +160,7 @@ func (l *link) run() {
 		if err := l.serveStream(); err == nil || time.Since(opened) > reopenMax {
 			pause = reopenMin
 		}
-		t := time.NewTimer(pause/2 + rand.N(pause/2))
-		select {
-		case <-t.C:
-		case <-l.closing.Done():
-			t.Stop()
-		}
+		sleep.For(l.closing, pause/2+rand.N(pause/2))
 		pause = min(2*pause, reopenMax)
 	}
 }

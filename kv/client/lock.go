@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
@@ -129,9 +130,7 @@ func (a *acquisition) run(ctx context.Context) error {
 		if a.options.OnRetry != nil {
 			a.options.OnRetry(err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return err
 		}
 	}

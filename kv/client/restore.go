@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -150,9 +151,7 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		if !needed {
 			return nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last response: %w", context.Cause(ctx), why))
 		}
 		last = address

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -81,10 +82,8 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 		if errors.Is(err, ErrAccessDenied) || errors.Is(err, ErrInvalid) {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, rand.N(2*pause)) {
 			return nil, snapshotError(core.ReasonDeadline, fmt.Errorf("cannot take a snapshot: %w (%w)", err, ctx.Err()))
-		case <-time.After(rand.N(2 * pause)):
 		}
 	}
 }
@@ -149,12 +148,7 @@ func (s *Snapshot) keepAlive(ctx context.Context) {
 	for _, p := range s.parts {
 		at[p.Address] = append(at[p.Address], p.Partition)
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(snapshotKeep):
-		}
+	for sleep.For(ctx, snapshotKeep) {
 		var notifying sync.WaitGroup
 		for address, partitions := range at {
 			notifying.Go(func() {

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
@@ -64,10 +65,9 @@ func (c *Client) runTxn(ctx context.Context, mayCopy bool, f func(tx *Tx) error)
 			step = run.Finish(err)
 		case core.TxnBackOff:
 			c.release(run)
-			select {
-			case <-time.After(step.Until.Sub(c.now())):
+			if sleep.For(ctx, step.Until.Sub(c.now())) {
 				step = run.Begin(c.now())
-			case <-ctx.Done():
+			} else {
 				step = run.Cancel()
 			}
 		case core.TxnDone:

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -90,7 +91,7 @@ func (a *acceptor) accept(ctx context.Context, h *kvpb.Hello, authorize func(nod
 	}
 	for begin := time.Now(); ; {
 		release, err := a.verifier.accept(h, "")
-		if _, retry := errors.AsType[notYetError](err); !retry || time.Since(begin) >= a.cfg.acceptTimeout || !sleep(ctx, acceptPoll) {
+		if _, retry := errors.AsType[notYetError](err); !retry || time.Since(begin) >= a.cfg.acceptTimeout || !sleep.For(ctx, acceptPoll) {
 			return release, err
 		}
 	}

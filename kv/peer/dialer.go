@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -118,7 +119,7 @@ func (d *dialer) retry(ctx context.Context, r *remote, channel env.Channel, run 
 			}
 			log.Error(what, "address", r.lastAddress(), "reason", rejected.reason)
 			if !r.hasUntriedAddress(d.local.prefersHints()) {
-				sleep(ctx, d.cfg.RejectedPause)
+				sleep.For(ctx, d.cfg.RejectedPause)
 				continue
 			}
 		} else {
@@ -128,7 +129,7 @@ func (d *dialer) retry(ctx context.Context, r *remote, channel env.Channel, run 
 			pause = dial.FirstRetry
 			continue
 		}
-		sleep(ctx, pause/2+rand.N(pause))
+		sleep.For(ctx, pause/2+rand.N(pause))
 		pause = min(2*pause, dial.LastRetry)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -28,7 +29,7 @@ type seedProber struct {
 func (p *seedProber) run(ctx context.Context) {
 	foreign := make(map[string]bool) // seeds of other clusters that have been logged
 	lastConnected, warned := time.Now(), false
-	for first := true; first || sleep(ctx, seedInterval); first = false {
+	for first := true; first || sleep.For(ctx, seedInterval); first = false {
 		connected, missing := p.countMembers()
 		if connected > 0 || missing == 0 {
 			lastConnected, warned = time.Now(), false

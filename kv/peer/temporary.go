@@ -1,6 +1,9 @@
 package peer
 
-import "github.com/holdfastdb/holdfast/kv/env"
+import (
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/env"
+)
 
 // A temporary peer is a node that sends messages to this node although it is not a member. It may
 // be joining, or this node may not have learned of it yet, or it may have been removed and must be
@@ -133,7 +136,7 @@ func (d *directory) forget(r *remote) {
 // expire forgets a temporary peer that has no incoming stream at two consecutive checks. It returns
 // early if the peer becomes a member.
 func (d *directory) expire(r *remote) {
-	for wasSilent := false; sleep(r.ctx, d.cfg.TemporaryFor); {
+	for wasSilent := false; sleep.For(r.ctx, d.cfg.TemporaryFor); {
 		d.mu.Lock()
 		silent := d.inbound[r.id] == nil
 		done := !r.temporary || wasSilent && silent

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -150,15 +149,3 @@ func (t *Transport) SetPeerRuns(runs []datadir.PeerRun) {
 
 // PeerRuns returns the newest known run of each peer that is not temporary.
 func (t *Transport) PeerRuns() []datadir.PeerRun { return t.verifier.memberRuns() }
-
-// sleep waits for d, and reports whether it did so before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -71,9 +72,7 @@ func (c *conn) reserve(size int64) bool {
 	ctx, cancel := context.WithTimeout(c.alive, c.server.cfg.Timeout/3)
 	defer cancel()
 	for pause := time.Millisecond; !c.held.TryAdd(size, maxHeld); pause = min(2*pause, maxReservePause) {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -99,12 +100,7 @@ func (s *steps) list(spec client.ListSpec) (res client.Result, err error) {
 // awaitOutage returns an error once the partitions of a prefix stop responding or the node begins
 // to stop. It returns nil when ctx ends.
 func (s *steps) awaitOutage(ctx context.Context, prefix []byte) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(s.server.cfg.Timeout / 8):
-		}
+	for sleep.For(ctx, s.server.cfg.Timeout/8) {
 		if s.server.cfg.Service.Stopping() {
 			return service.ErrStopping
 		}
@@ -116,4 +112,5 @@ func (s *steps) awaitOutage(ctx context.Context, prefix []byte) error {
 			return err
 		}
 	}
+	return nil
 }

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // A token file is often replaced by a redirection, which leaves it empty or incomplete until the
@@ -57,9 +59,7 @@ func (c *Credentials) AwaitToken(ctx context.Context, rejected string) bool {
 		if settled || c.tokens.waitedTooLong() {
 			return false
 		}
-		select {
-		case <-time.After(tokenPollInterval):
-		case <-ctx.Done():
+		if !sleep.For(ctx, tokenPollInterval) {
 			return false
 		}
 	}

@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // maxRewrite limits the live data that is rewritten to drop the garbage, because nothing else is
@@ -59,7 +60,7 @@ func (p *Pebble) reclaimAll() {
 		case <-p.reclaimer.ctx.Done():
 			return
 		case <-p.reclaimer.wake:
-			ok = p.reclaimer.sleep(p.opts.ReclaimDelay) && p.reclaim()
+			ok = sleep.For(p.reclaimer.ctx, p.opts.ReclaimDelay) && p.reclaim()
 		}
 	}
 }
@@ -71,7 +72,7 @@ func (p *Pebble) reclaim() bool {
 	r.mu.Lock()
 	ranges := maps.Clone(r.ranges)
 	r.mu.Unlock()
-	if p.Flush() != nil || !r.sleep(p.opts.ReclaimDelay/2) {
+	if p.Flush() != nil || !sleep.For(r.ctx, p.opts.ReclaimDelay/2) {
 		return false
 	}
 	garbage, lowest, highest := uint64(0), "", []byte(nil)
@@ -100,13 +101,4 @@ func (p *Pebble) reclaim() bool {
 		r.mu.Unlock()
 	}
 	return true
-}
-
-func (r *reclaimer) sleep(d time.Duration) bool {
-	select {
-	case <-r.ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
