@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -26,7 +28,8 @@ type Client struct {
 	core  *core.Core
 	links []*link
 
-	unary unary
+	// unary has the connections for unary calls. They are separate from the streams.
+	unary dial.Pool
 	// leases tracks the goroutines that keep leases and distributed locks alive.
 	leases sync.WaitGroup
 	// layout is nil until the client has learned the layout of the cluster, which never changes.
@@ -63,6 +66,9 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("client: TLSDir: %w", err)
 		}
 		c.secure = &dial.Secure{Credentials: credentials}
+	}
+	c.unary.New = func(address string) (*grpc.ClientConn, error) {
+		return dial.Node(address, c.secure.Open(c.cfg.Dialer, 0, dial.DeadAfter), c.secure.TokenOptions()...)
 	}
 	c.core = core.New(cc, c.now())
 	c.box.wake = make(chan struct{}, 1)
@@ -116,7 +122,7 @@ const closeGrace = 200 * time.Millisecond
 // operations fail with ErrClosed.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
-		c.unary.close()
+		c.unary.Close()
 		c.box.post(event{kind: evClose})
 		<-c.loopDone
 		c.leases.Wait()

@@ -193,6 +193,14 @@ func (c *Client) Go(op Op, timeout time.Duration, done func(Result, error)) {
 	}
 }
 
+// bounded applies Config.RequestTimeout to a context that has no deadline.
+func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, has := ctx.Deadline(); has || c.cfg.RequestTimeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, c.cfg.RequestTimeout)
+}
+
 func (c *Client) deadlineIn(timeout time.Duration) env.Instant {
 	if timeout < 0 {
 		return 0

@@ -159,7 +159,7 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		switch {
 		case dial.Refused(err):
 			return r.failure(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
-		case errors.Is(err, ErrClosed), status.Code(err) == codes.Canceled && ctx.Err() == nil:
+		case errors.Is(err, dial.ErrPoolClosed), status.Code(err) == codes.Canceled && ctx.Err() == nil:
 			return r.failure(core.ReasonClosed, Unknown, address, ErrClosed)
 		}
 		r.mu.Lock()
@@ -180,7 +180,7 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 
 // send makes one attempt.
 func (r *Restore) send(ctx context.Context, address string, req *kvpb.Request) (*kvpb.Response, error) {
-	conn, err := r.client.unary.to(r.client, address)
+	conn, err := r.client.unary.Get(address)
 	if err != nil {
 		return nil, err
 	}

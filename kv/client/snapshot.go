@@ -201,8 +201,8 @@ func callFailure(err error) string {
 
 // do sends a request to a node.
 func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, within time.Duration) (*kvpb.Response, error) {
-	conn, err := s.client.unary.to(s.client, address)
-	if errors.Is(err, ErrClosed) || s.closed.Err() != nil {
+	conn, err := s.client.unary.Get(address)
+	if errors.Is(err, dial.ErrPoolClosed) || s.closed.Err() != nil {
 		return nil, fmt.Errorf("%w: it was closed; take another one", ErrSnapshotGone)
 	}
 	if err != nil {

@@ -3,7 +3,6 @@ package grpcio
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
@@ -14,22 +13,17 @@ import (
 )
 
 // forwarder passes calls on to other nodes, over connections that are opened on first use.
-type forwarder struct {
-	open dial.Func
-
-	mu     sync.Mutex
-	conns  map[string]*grpc.ClientConn
-	closed bool
-}
+type forwarder struct{ conns dial.Pool }
 
 func newForwarder(open dial.Func) *forwarder {
-	return &forwarder{open: open, conns: make(map[string]*grpc.ClientConn)}
+	connect := func(address string) (*grpc.ClientConn, error) { return dial.Node(address, open) }
+	return &forwarder{conns: dial.Pool{New: connect}}
 }
 
 // do sends a request to another node and returns its response. If the node did not respond, the
 // result is nil if the node has certainly not executed the request, and a lostResponse otherwise.
 func (f *forwarder) do(ctx context.Context, to *kvpb.RoutingNode, req *kvpb.Request) (resp *kvpb.Response, responded bool) {
-	conn, err := f.conn(to.Address)
+	conn, err := f.conns.Get(to.Address)
 	if err != nil || !awaitReady(ctx, conn) {
 		return nil, false
 	}
@@ -71,32 +65,5 @@ func awaitReady(ctx context.Context, conn *grpc.ClientConn) bool {
 		if !conn.WaitForStateChange(ctx, state) {
 			return false
 		}
-	}
-}
-
-func (f *forwarder) conn(address string) (*grpc.ClientConn, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.closed {
-		return nil, errStopping
-	}
-	if conn := f.conns[address]; conn != nil {
-		return conn, nil
-	}
-	conn, err := dial.Node(address, f.open)
-	if err != nil {
-		return nil, err
-	}
-	f.conns[address] = conn
-	return conn, nil
-}
-
-func (f *forwarder) close() {
-	f.mu.Lock()
-	conns := f.conns
-	f.conns, f.closed = nil, true
-	f.mu.Unlock()
-	for _, conn := range conns { // Close may wait for a dead node, which must not block other calls
-		_ = conn.Close() // pending calls fail in any case
 	}
 }

@@ -96,7 +96,7 @@ func (k *KV) Stop() { k.stopOnce.Do(func() { close(k.stopping) }) }
 // Close releases the connections to other nodes.
 func (k *KV) Close() {
 	k.Stop()
-	k.forward.close()
+	k.forward.conns.Close()
 }
 
 // Put implements the KV service.
