@@ -7,9 +7,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// Layout returns the cluster's mapping from keys to partitions, which never changes.
-func (c *Client) Layout(ctx context.Context) (core.Layout, error) { return c.clusterLayout(ctx) }
-
 // AwaitLock drives a lock with a borrowed lease (see core.LockSpec.Key) until it is held. It is for
 // servers that acquire locks on behalf of other clients; applications use Lock.
 //

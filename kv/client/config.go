@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -87,10 +88,8 @@ func (cfg *Config) core() (core.Config, error) {
 	if len(cfg.Endpoints) == 0 {
 		return core.Config{}, errors.New("client: no endpoints: set Endpoints to the address of at least one node, as host:port")
 	}
-	for _, address := range cfg.Endpoints {
-		if address == "" {
-			return core.Config{}, errors.New("client: an endpoint is empty: use host:port")
-		}
+	if slices.Contains(cfg.Endpoints, "") {
+		return core.Config{}, errors.New("client: an endpoint is empty: use host:port")
 	}
 	if cfg.TokenFile != "" && cfg.TLSDir == "" {
 		return core.Config{}, errors.New("client: tokens are only sent with TLS: set TLSDir to a directory with ca.crt")

@@ -55,18 +55,11 @@ func (f *flight) submit(ops []core.Op) {
 			f.mu.Lock()
 			f.results = append(f.results, result)
 			f.mu.Unlock()
-			select {
-			case f.ready <- struct{}{}:
-			default:
-			}
+			signal(f.ready)
 		}
 		f.calls[k] = true
 		if posted, closed := f.client.box.post(event{kind: evSubmit, call: &k.call}); !posted {
-			reason := core.ReasonOverloaded
-			if closed {
-				reason = core.ReasonClosed
-			}
-			k.then(&core.Completion{Err: &core.Error{Kind: op.Kind, Outcome: Failed, Reason: reason, LastEndpoint: -1}})
+			k.then(&core.Completion{Err: notPosted(op.Kind, closed)})
 		}
 	}
 }

@@ -87,8 +87,7 @@ func (c *Client) addLink(ep int, address string) error {
 	l.ctx, l.cancel = context.WithCancel(c.ctx)
 	l.closing, l.stopDialing = context.WithCancel(c.closing)
 	c.links[ep] = l
-	c.linksDone.Add(1)
-	go l.run()
+	c.linksDone.Go(l.run)
 	return nil
 }
 
@@ -104,15 +103,8 @@ func (l *link) enqueue(reqs []*kvpb.Request) (dropped []uint64) {
 	for _, r := range reqs[n:] {
 		dropped = append(dropped, r.Id)
 	}
-	l.signal()
+	signal(l.wake)
 	return dropped
-}
-
-func (l *link) signal() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
 }
 
 // reset clears the queue and returns the IDs of the requests that were in it.
@@ -133,7 +125,7 @@ func (l *link) finish() {
 	l.mu.Lock()
 	l.finishing = true
 	l.mu.Unlock()
-	l.signal()
+	signal(l.wake)
 }
 
 // hangUp closes the link once its queue is empty, or after closeGrace. The loop calls it once.
@@ -145,7 +137,6 @@ func (l *link) hangUp() {
 
 // run keeps reopening the stream until the client or the link is closed.
 func (l *link) run() {
-	defer l.client.linksDone.Done()
 	defer func() {
 		l.conn.Close()
 		l.stopDialing()
@@ -186,14 +177,11 @@ func (l *link) serveStream() error {
 	}
 	renewed := l.startRenewals(ctx)
 	l.client.box.post(event{kind: evConnected, ep: l.ep})
-	sent := make(chan struct{})
-	go func() {
-		defer close(sent)
-		l.send(ctx, stream)
-	}()
+	var sending sync.WaitGroup
+	sending.Go(func() { l.send(ctx, stream) })
 	err = l.receive(stream)
 	cancel()
-	<-sent
+	sending.Wait()
 	<-renewed
 	if posted, _ := l.client.box.post(event{kind: evDisconnected, ep: l.ep}); posted {
 		<-l.disconnected

@@ -65,11 +65,8 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 // TryLock is like Lock, but returns ErrLocked instead of waiting if another client holds the lock
 // or is waiting for it. If ctx has no deadline, Config.RequestTimeout applies.
 func (c *Client) TryLock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
-	if _, bounded := ctx.Deadline(); !bounded {
-		var cancel context.CancelFunc
-		ctx, cancel = c.withRequestTimeout(ctx)
-		defer cancel()
-	}
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
 	return c.acquire(ctx, name, o, true)
 }
 
@@ -152,7 +149,7 @@ func (a *acquisition) attempt(ctx context.Context) (err error) {
 		}
 		a.lock = nil
 	}
-	if a.spec.Layout, err = c.clusterLayout(request); err != nil {
+	if a.spec.Layout, err = c.Layout(request); err != nil {
 		return err
 	}
 	m := core.NewLock(a.spec)
@@ -160,8 +157,9 @@ func (a *acquisition) attempt(ctx context.Context) (err error) {
 	return a.lock.wait(ctx)
 }
 
-// clusterLayout returns the layout of the cluster. It fails if ctx has ended.
-func (c *Client) clusterLayout(ctx context.Context) (core.Layout, error) {
+// Layout returns the cluster's mapping from keys to partitions, which never changes. It fails if
+// ctx has ended.
+func (c *Client) Layout(ctx context.Context) (core.Layout, error) {
 	if known := c.layout.Load(); known != nil && ctx.Err() == nil && c.closing.Err() == nil {
 		return *known, nil
 	}

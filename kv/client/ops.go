@@ -189,7 +189,7 @@ func (c *Client) Go(op Op, timeout time.Duration, done func(Result, error)) {
 	k.copyArguments()
 	k.op.Tag, k.op.Deadline = k, c.deadlineIn(timeout)
 	if posted, closed := c.box.post(event{kind: evSubmit, call: k}); !posted {
-		done(Result{}, c.notPosted(&op, closed))
+		done(Result{}, c.errorOf(notPosted(op.Kind, closed), nil))
 	}
 }
 
@@ -231,7 +231,7 @@ func (c *Client) do(ctx context.Context, op *Op, opts []Option) (Result, error) 
 		k.op.Deadline = c.deadlineIn(c.cfg.RequestTimeout)
 	}
 	if posted, closed := c.box.post(event{kind: evSubmit, call: k}); !posted {
-		return Result{}, c.notPosted(op, closed)
+		return Result{}, c.errorOf(notPosted(op.Kind, closed), nil)
 	}
 	select {
 	case <-k.done:
@@ -265,12 +265,12 @@ func (c *Client) result(d *core.Completion, ctxErr error) (Result, error) {
 }
 
 // notPosted returns the error of an operation that the mailbox did not accept.
-func (c *Client) notPosted(op *Op, closed bool) error {
+func notPosted(kind core.Kind, closed bool) *core.Error {
 	reason := core.ReasonOverloaded
 	if closed {
 		reason = core.ReasonClosed
 	}
-	return c.errorOf(&core.Error{Kind: op.Kind, Outcome: Failed, Reason: reason, LastEndpoint: -1}, nil)
+	return &core.Error{Kind: kind, Outcome: Failed, Reason: reason, LastEndpoint: -1}
 }
 
 // copyArguments replaces the caller's byte slices with copies, in one allocation (CLNT-2).

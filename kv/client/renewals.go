@@ -54,7 +54,7 @@ func (l *link) startRenewals(ctx context.Context) <-chan struct{} {
 		l.queue = append(l.renewals.requests, l.queue...)
 		l.renewals.accepts, l.renewals.requests = false, nil
 		l.mu.Unlock()
-		l.signal()
+		signal(l.wake)
 	}()
 	return ended
 }

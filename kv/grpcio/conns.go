@@ -385,9 +385,7 @@ func (n *conn) use() bool {
 	}
 	n.setKind(connClient)
 	c.mu.Unlock()
-	if idle != nil {
-		_ = idle.Close() // nobody waits for it
-	}
+	idle.drop()
 	return true
 }
 

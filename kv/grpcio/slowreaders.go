@@ -35,11 +35,8 @@ func (n *conn) send(send func() error) error {
 }
 
 // closeSlowReaders disconnects the clients whose unread responses keep the node full. It is called
-// for each request that finds the node full. c may be nil.
+// for each request that finds the node full.
 func (c *Conns) closeSlowReaders(now time.Time) {
-	if c == nil {
-		return
-	}
 	c.mu.Lock()
 	var slow []*conn
 	if since := now.Sub(c.readersChecked); since >= slowReaderCheckEvery {

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -91,10 +92,7 @@ func (r *remote) hasUntriedAddress(preferHint bool) bool {
 
 // lastAddress returns the address at which the peer was last reached.
 func (r *remote) lastAddress() string {
-	if dialed := r.dialed.get(); dialed != "" {
-		return dialed
-	}
-	return r.address
+	return cmp.Or(r.dialed.get(), r.address)
 }
 
 // atomicString is a string that is safe for concurrent use. The zero value is "".

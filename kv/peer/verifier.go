@@ -40,7 +40,7 @@ const (
 type verifier struct {
 	cfg   *Config
 	local *localNode
-	peers peerLookup
+	peers *directory
 
 	// mu guards the following fields. It may be held while peers is called.
 	mu sync.Mutex
@@ -52,12 +52,6 @@ type verifier struct {
 	lastSeen map[env.NodeID]time.Time
 	// warnedBootstrap are the nodes whose different bootstrap settings have been logged.
 	warnedBootstrap map[uint64]bool
-}
-
-// peerLookup is the part of the directory that the verifier uses.
-type peerLookup interface {
-	lookup(id env.NodeID) *remote
-	member(id env.NodeID) *remote
 }
 
 // processID identifies a process by what it says in its Hello: its node, its log, and its run. The
@@ -80,7 +74,7 @@ func (e notYetError) Error() string { return string(e) }
 
 func notYet(format string, args ...any) error { return notYetError(fmt.Sprintf(format, args...)) }
 
-func newVerifier(cfg *Config, local *localNode, peers peerLookup) *verifier {
+func newVerifier(cfg *Config, local *localNode, peers *directory) *verifier {
 	return &verifier{
 		cfg: cfg, local: local, peers: peers,
 		processes: map[processID]*connectedProcess{}, runs: map[env.NodeID]datadir.PeerRun{},

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -47,9 +48,7 @@ type loaded struct {
 func Load(dir string, log *slog.Logger) (*Credentials, error) { return load(dir, "", log) }
 
 func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
-	if log == nil {
-		log = slog.Default()
-	}
+	log = cmp.Or(log, slog.Default())
 	c := &Credentials{dir: dir, tokenFile: tokenFile, log: log, handshakeSlots: make(chan struct{}, maxConcurrentHandshakes())}
 	c.reloader.lock = make(chan struct{}, 1)
 	f, err := c.readFiles()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"io"
 	"net"
 	"runtime"
@@ -103,9 +102,6 @@ func (w *handshakeConn) Read(b []byte) (int, error) {
 	w.handshakeSlots <- struct{}{}
 	return n, err
 }
-
-// ErrNotTLS means that the client did not begin a TLS handshake.
-var ErrNotTLS = errors.New("not a TLS handshake")
 
 // DetectTLS waits for the first byte of an accepted connection, and reports whether it begins a TLS
 // handshake. The connection that it returns still has that byte.
