@@ -177,10 +177,7 @@ func (s *fakeServer) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, k
 		s.mu.Lock()
 		s.open--
 		s.mu.Unlock()
-		select {
-		case s.ended <- struct{}{}:
-		default:
-		}
+		signal(s.ended)
 	}()
 	for {
 		in, err := stream.Recv()

@@ -83,10 +83,7 @@ func (f *fakeShards) handle(node int, req *kvpb.Request) *kvpb.Response {
 		}
 	}
 	if req.Kind == kvpb.RequestKind_WRITE || req.Kind == kvpb.RequestKind_TXN {
-		select {
-		case f.writes <- struct{}{}:
-		default:
-		}
+		signal(f.writes)
 		if p == f.silent {
 			return nil
 		}

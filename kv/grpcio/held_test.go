@@ -36,8 +36,7 @@ func TestManyScansAreBounded(t *testing.T) {
 		most = max(most, s.kv.held.Bytes())
 		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
 	}}, KVConfig{MaxBuffered: bound})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(scans(total)))
 	eventually(t, func() bool { return s.requests(t) >= 3 })
 	ids, _ := receive(t, stream, total)
@@ -47,7 +46,7 @@ func TestManyScansAreBounded(t *testing.T) {
 		require.LessOrEqual(t, most, int64(bound+1<<20))
 	}))
 	require.NoError(t, stream.CloseSend())
-	_, err = stream.Recv()
+	_, err := stream.Recv()
 	require.ErrorIs(t, err, io.EOF)
 	eventually(t, func() bool { return s.kv.held.Bytes() == 0 })
 }
@@ -55,9 +54,7 @@ func TestManyScansAreBounded(t *testing.T) {
 // GRPC-10: a client for which nothing waits gets a response of any size, since no retry would help.
 func TestOneUnaryResponseMayExceedTheBuffer(t *testing.T) {
 	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 4*service.LargeBytes)}}
-	s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
-		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
-	}}, KVConfig{MaxBuffered: service.LargeBytes})
+	s := startService(t, answering(&kvpb.Response{Code: kvpb.Code_OK, Pairs: page}), KVConfig{MaxBuffered: service.LargeBytes})
 	resp, err := s.client.Do(t.Context(), scans(1).Requests[0])
 	require.NoError(t, err)
 	require.Equal(t, kvpb.Code_OK, resp.Code)
@@ -67,11 +64,8 @@ func TestOneUnaryResponseMayExceedTheBuffer(t *testing.T) {
 // answers are expected to be as large.
 func TestUnexpectedlyLargeAnswersAreGivenUp(t *testing.T) {
 	value := make([]byte, 1<<20)
-	s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
-		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{Value: value}}})
-	}}, KVConfig{MaxBuffered: 4 << 20})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	s := startService(t, answering(&kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{Value: value}}}), KVConfig{MaxBuffered: 4 << 20})
+	stream := s.stream(t)
 	codes := func() map[kvpb.Code]int {
 		batch := scans(50)
 		for _, req := range batch.Requests {
@@ -106,8 +100,7 @@ func TestNodeHoldsNoMoreThanItsBound(t *testing.T) {
 	require.Equal(t, codes.ResourceExhausted, status.Code(err))
 	_, err = s.client.Put(t.Context(), &kvpb.PutRequest{Key: []byte("k"), Value: []byte("v")})
 	require.NoError(t, err)
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	for value, code := range map[string]kvpb.Code{string(large): kvpb.Code_OVERLOADED, "v": kvpb.Code_OK} {
 		require.NoError(t, stream.Send(writes(1, 1, []byte(value))))
 		answers, err := stream.Recv()

@@ -15,11 +15,8 @@ func TestLargeResultsOfWritesAreBounded(t *testing.T) {
 	for code, dropped := range map[kvpb.Code]kvpb.Code{
 		kvpb.Code_OK: kvpb.Code_OUTCOME_UNKNOWN, kvpb.Code_CONDITION_FAILED: kvpb.Code_OVERLOADED,
 	} {
-		s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
-			reply(&kvpb.Response{Id: req.Id, Code: code, Results: []*kvpb.OpResult{{Value: value}}})
-		}}, KVConfig{MaxBuffered: 2 << 20})
-		stream, err := s.client.Stream(t.Context())
-		require.NoError(t, err)
+		s := startService(t, answering(&kvpb.Response{Code: code, Results: []*kvpb.OpResult{{Value: value}}}), KVConfig{MaxBuffered: 2 << 20})
+		stream := s.stream(t)
 		require.NoError(t, stream.Send(writes(1, 50, nil)))
 		got := map[kvpb.Code]int{}
 		for got[code]+got[dropped] < 50 {

@@ -77,6 +77,14 @@ func startService(t *testing.T, node *fakeNode, cfg KVConfig) *kvService {
 	return s
 }
 
+// stream opens a Stream to the service.
+func (s *kvService) stream(t *testing.T) kvpb.KV_StreamClient {
+	t.Helper()
+	stream, err := s.client.Stream(t.Context())
+	require.NoError(t, err)
+	return stream
+}
+
 // requests is the number of requests that reached the node.
 func (s *kvService) requests(t *testing.T) (n int) {
 	require.NoError(t, s.loop.Call(context.Background(), func() { n = s.node.requests }))

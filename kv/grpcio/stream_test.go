@@ -47,8 +47,7 @@ func receive(t *testing.T, stream kvpb.KV_StreamClient, n int) (ids []uint64, ba
 // stream ends once all are answered.
 func TestStreamAnswersInBatches(t *testing.T) {
 	s := startService(t, &fakeNode{id: 1}, KVConfig{})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(writes(1, 1000, nil)))
 	ids, batches := receive(t, stream, 1000)
 	require.Equal(t, 1, batches, "answers of one turn travel together")
@@ -58,15 +57,14 @@ func TestStreamAnswersInBatches(t *testing.T) {
 	require.NoError(t, stream.Send(writes(2001, 10, nil)))
 	require.NoError(t, stream.CloseSend())
 	receive(t, stream, 10)
-	_, err = stream.Recv()
+	_, err := stream.Recv()
 	require.ErrorIs(t, err, io.EOF)
 }
 
 // Large answers are split into messages of bounded size.
 func TestStreamBoundsMessages(t *testing.T) {
 	s := startService(t, &fakeNode{id: 1}, KVConfig{})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(writes(1, 10, make([]byte, 400<<10))))
 	_, batches := receive(t, stream, 10)
 	require.Equal(t, 5, batches, "two answers of 400 KiB fit into one message")
@@ -75,16 +73,9 @@ func TestStreamBoundsMessages(t *testing.T) {
 // So are pages of scans.
 func TestStreamBoundsMessagesOfScans(t *testing.T) {
 	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 400<<10)}}
-	s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
-		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
-	}}, KVConfig{})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
-	batch := &kvpb.RequestBatch{}
-	for i := range 10 {
-		batch.Requests = append(batch.Requests, &kvpb.Request{Id: uint64(i + 1), Kind: kvpb.RequestKind_SCAN})
-	}
-	require.NoError(t, stream.Send(batch))
+	s := startService(t, answering(&kvpb.Response{Code: kvpb.Code_OK, Pairs: page}), KVConfig{})
+	stream := s.stream(t)
+	require.NoError(t, stream.Send(scans(10)))
 	_, batches := receive(t, stream, 10)
 	require.Equal(t, 5, batches, "two pages of 400 KiB fit into one message")
 }
@@ -99,8 +90,7 @@ func TestStreamBoundsOutstanding(t *testing.T) {
 		most = max(most, len(held))
 	}}
 	s := startService(t, node, KVConfig{MaxOutstanding: bound})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(writes(1, 50, nil)))
 	require.NoError(t, stream.Send(writes(51, 50, nil)))
 	answered := 0
@@ -126,8 +116,7 @@ func TestWatchesDoNotStopAStream(t *testing.T) {
 		}
 	}}
 	s := startService(t, node, KVConfig{MaxOutstanding: 2, MaxBuffered: 3 * service.LargeBytes})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	keys := [][]byte{make([]byte, service.LargeBytes)}
 	for id := range uint64(9) {
 		watch := &kvpb.Request{Id: 100 + id, Kind: kvpb.RequestKind_WATCH, WatchKeys: keys}
@@ -148,8 +137,7 @@ func TestAnswersToWatchesAreBounded(t *testing.T) {
 			reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Watching: i < answers-1, Changes: []*kvpb.Change{{Value: value}}})
 		}
 	}}, KVConfig{MaxBuffered: buffered})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	for id := range uint64(3) {
 		require.NoError(t, stream.Send(&kvpb.RequestBatch{Requests: []*kvpb.Request{{Id: id + 1, Kind: kvpb.RequestKind_WATCH}}}))
 		codes := map[kvpb.Code]int{}
@@ -166,7 +154,7 @@ func TestAnswersToWatchesAreBounded(t *testing.T) {
 		require.LessOrEqual(t, codes[kvpb.Code_OVERLOADED], 2)
 	}
 	require.NoError(t, stream.CloseSend())
-	_, err = stream.Recv()
+	_, err := stream.Recv()
 	require.ErrorIs(t, err, io.EOF, "no request is left")
 }
 
@@ -185,8 +173,7 @@ func TestUnaryWatchesHaveOneAnswer(t *testing.T) {
 func TestStreamStopsForSlowReader(t *testing.T) {
 	value := make([]byte, 256<<10)
 	s := startService(t, &fakeNode{}, KVConfig{MaxBuffered: 1 << 20})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	const total = 64
 	var sender sync.WaitGroup
 	sender.Go(func() {
@@ -221,8 +208,7 @@ func TestStreamEndsOnStop(t *testing.T) {
 		held = append(held, func() { reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK}) })
 	}}
 	s := startService(t, node, KVConfig{})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(writes(1, 3, nil)))
 	eventually(t, func() bool { return s.requests(t) == 3 })
 	s.kv.Stop()
@@ -232,7 +218,7 @@ func TestStreamEndsOnStop(t *testing.T) {
 		}
 	})
 	receive(t, stream, 3)
-	_, err = stream.Recv()
+	_, err := stream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }
 
@@ -256,8 +242,7 @@ func TestMetricsCount(t *testing.T) {
 	t.Cleanup(peers.Close)
 	reg.MustRegister(peers.Collector())
 	s := startService(t, &fakeNode{}, KVConfig{Metrics: service.NewMetrics(reg)})
-	stream, err := s.client.Stream(t.Context())
-	require.NoError(t, err)
+	stream := s.stream(t)
 	require.NoError(t, stream.Send(writes(1, 5, nil)))
 	receive(t, stream, 5)
 	_, err = s.client.Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})

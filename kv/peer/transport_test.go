@@ -2,9 +2,11 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -49,9 +51,7 @@ func prepareNode(t *testing.T, cfg Config, prepare func(*Transport), address str
 	t.Helper()
 	s := &testNode{id: cfg.Self, log: &output.Buffer{}}
 	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
-	if cfg.Cluster == 0 {
-		cfg.Cluster = 99
-	}
+	cfg.Cluster = cmp.Or(cfg.Cluster, 99)
 	peers, err := New(cfg)
 	require.NoError(t, err)
 	s.peers = peers
@@ -172,20 +172,14 @@ func TestPeersBatch(t *testing.T) {
 	a := startNode(t, Config{Self: 1, Addresses: addr}, addr[1])
 	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).Connected })
-	small := make([]string, 4000)
-	for i := range small {
-		small[i] = "heartbeat"
-	}
+	small := slices.Repeat([]string{"heartbeat"}, 4000)
 	a.send(t, 2, small...)
 	eventually(t, func() bool { return len(b.deliveries(t)) == len(small) })
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).SentMessages == uint64(len(small)) })
 	frames := a.peers.Stats(2, env.ChannelControl).SentFrames
 	require.LessOrEqual(t, frames, uint64(2))
 
-	big := make([]string, 8)
-	for i := range big {
-		big[i] = string(make([]byte, 700<<10))
-	}
+	big := slices.Repeat([]string{string(make([]byte, 700<<10))}, 8)
 	a.send(t, 2, big...)
 	eventually(t, func() bool { return len(b.deliveries(t)) == len(small)+len(big) })
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).SentMessages == uint64(len(small)+len(big)) })
