@@ -29,14 +29,12 @@ func TestCopiesAreIndependent(t *testing.T) {
 			require.NoError(t, w.run(a))
 			require.NoError(t, a.Flush())
 			require.NoError(t, a.Close())
-			want := w.states[len(w.states)-1]
+			want := w.last()
 			require.NoError(t, storage.CopyPebble(from, to, fs))
 			require.NoError(t, storage.VerifyPebble(to, fs))
 
 			e := open(to)
-			b := e.NewBatch()
-			b.DeleteRange([]byte("a"), []byte("zz"))
-			require.NoError(t, e.Apply(b))
+			apply(t, e, func(b env.Batch) { b.DeleteRange([]byte("a"), []byte("zz")) })
 			require.NoError(t, e.Flush())
 			require.NoError(t, e.Close())
 			require.NoError(t, storage.VerifyPebble(from, fs))

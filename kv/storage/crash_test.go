@@ -57,6 +57,8 @@ func (w *work) run(e env.Engine) error {
 	return nil
 }
 
+func (w *work) last() map[string]string { return w.states[len(w.states)-1] }
+
 // requirePrefix checks that e has the state after a prefix of the batches, of at
 // least the given length.
 func (w *work) requirePrefix(t *testing.T, e env.Engine, atLeast int) {

@@ -62,12 +62,8 @@ func flipStep(size, n int) int {
 // the loss of a suffix of the batches. Method: flip bytes all over all files, one at a time.
 func TestAFlippedByteNeverMakesUpAState(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
-		var w work
-		e := mustOpen(t, mk, fs)
-		require.NoError(t, w.run(e))
-		require.NoError(t, e.Flush())
-		require.NoError(t, e.Close())
-		last := w.states[len(w.states)-1]
+		w := stopped(t, mk, fs)
+		last := w.last()
 		names, err := fs.List(dataDir)
 		require.NoError(t, err)
 		refused, shortened := map[string]int{}, 0
@@ -133,11 +129,7 @@ func TestEveryDamagedFileCountsAsDamage(t *testing.T) {
 		if mk.name != "pebble" {
 			t.Skip("a memory engine has one file; without it, it is a new engine")
 		}
-		var w work
-		e := mustOpen(t, mk, fs)
-		require.NoError(t, w.run(e))
-		require.NoError(t, e.Flush())
-		require.NoError(t, e.Close())
+		w := stopped(t, mk, fs)
 		names, err := fs.List(dataDir)
 		require.NoError(t, err)
 		refused := map[string]int{}
@@ -163,7 +155,7 @@ func TestEveryDamagedFileCountsAsDamage(t *testing.T) {
 					require.Contains(t, w.states, state, "%s %s", name, what)
 					continue
 				}
-				require.Equal(t, w.states[len(w.states)-1], state, "%s %s", name, what)
+				require.Equal(t, w.last(), state, "%s %s", name, what)
 			}
 		}
 		t.Logf("refused: %v", refused)

@@ -45,20 +45,20 @@ func files(t *testing.T, fs vfs.FS) map[string]string {
 }
 
 // stopped is what an engine leaves that did the work, flushed and was closed.
-func stopped(t *testing.T, mk maker, fs *vfs.MemFS) map[string]string {
+func stopped(t *testing.T, mk maker, fs *vfs.MemFS) *work {
 	var w work
 	e := mustOpen(t, mk, fs)
 	require.NoError(t, w.run(e))
 	require.NoError(t, e.Flush())
 	require.NoError(t, e.Close())
-	return w.states[len(w.states)-1]
+	return &w
 }
 
 // Goal: what is intact is found intact and can be read, without a change to any file. Method:
 // compare all files before and after.
 func TestReadingAndVerifyingChangeNothing(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
-		state := stopped(t, mk, fs)
+		state := stopped(t, mk, fs).last()
 		before := files(t, fs)
 		require.NoError(t, mk.verify(fs))
 		r, err := mk.reader(fs)
@@ -107,7 +107,7 @@ func TestNoDataIsNotDamage(t *testing.T) {
 // and a missing file; the error names the file. Method: one byte, one file at a time.
 func TestVerifyingFindsDamage(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
-		state := stopped(t, mk, fs)
+		state := stopped(t, mk, fs).last()
 		found, harmless := 0, 0
 		for name, content := range files(t, fs) {
 			if kind := kindOf(name); kind != "sst" && kind != "checkpoint" {
