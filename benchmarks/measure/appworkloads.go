@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,7 +44,7 @@ func plain(operation string) appFunc {
 		defer disconnect()
 		o := r.options
 		if !r.hasKeys {
-			if err := r.fill(ctx, clients, 0, o.Keys[0]); err != nil {
+			if err := r.fill(ctx, clients, 0, o.Keys[0], shortRest); err != nil {
 				return nil, err
 			}
 			r.hasKeys = true
@@ -148,31 +147,11 @@ func transfers(clients, accounts int) appFunc {
 	}
 }
 
-// watching starts n watches of the same keys, and waits until all have begun. The returned context
-// ends if a watch fails. stop ends the watches.
-func (r *appRun) watching(ctx context.Context, n int, keys []string, changed func(key string)) (_ context.Context, stop func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var begun, ended sync.WaitGroup
-	begun.Add(n)
-	for range n {
-		ended.Go(func() {
-			once := sync.OnceFunc(begun.Done)
-			defer once()
-			cancel(r.client.Watch(ctx, keys, once, changed))
-		})
-	}
-	begun.Wait()
-	return ctx, func() {
-		cancel(nil)
-		ended.Wait()
-	}
-}
-
 // fanOut measures a put together with the delivery of its event to all watchers.
 func fanOut(watchers int) appFunc {
 	return func(ctx context.Context, r *appRun) (map[string]float64, error) {
 		key, seen := fmt.Sprint("watched/", watchers), make(chan struct{}, watchers)
-		ctx, stop := r.watching(ctx, watchers, []string{key}, func(string) { seen <- struct{}{} })
+		ctx, stop := watching(ctx, []Client{r.client}, slices.Repeat([][]string{{key}}, watchers), func(string) { seen <- struct{}{} })
 		defer stop()
 		return r.repeat(ctx, 1, func(ctx context.Context, _ int) error {
 			if err := r.client.Put(ctx, key, []byte("x")); err != nil {
@@ -202,7 +181,7 @@ func expiry(ctx context.Context, r *appRun) (map[string]float64, error) {
 		keys = append(keys, fmt.Sprint("expiring/", i))
 	}
 	events := make(chan event, 2*expiring)
-	ctx, stop := r.watching(ctx, 1, keys, func(key string) { events <- event{key, time.Now()} })
+	ctx, stop := watching(ctx, []Client{r.client}, [][]string{keys}, func(key string) { events <- event{key, time.Now()} })
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, expiring*expiryGap+expiryTTL+operationTimeout)
 	defer cancel()
@@ -236,11 +215,8 @@ func expiry(ctx context.Context, r *appRun) (map[string]float64, error) {
 // contenders returns n contenders, which last until ctx ends.
 func (r *appRun) contenders(ctx context.Context, n int) ([]Contender, error) {
 	all := make([]Contender, n)
-	var next atomic.Int64
-	return all, each(ctx, []Client{r.client}, fillers, func(context.Context, int, Client) (err error) {
-		for i := next.Add(1) - 1; i < int64(n) && err == nil; i = next.Add(1) - 1 {
-			all[i], err = r.client.Contender(ctx)
-		}
+	return all, distribute(ctx, []Client{r.client}, fillers, n, func(_ context.Context, i int, _ Client) (err error) {
+		all[i], err = r.client.Contender(ctx)
 		return err
 	})
 }

@@ -21,8 +21,9 @@ const (
 	clusterTimeout = 2 * time.Minute
 	// operationTimeout is longer than any election.
 	operationTimeout = 10 * time.Second
-	// restLimit bounds the wait for servers that never become idle.
-	restLimit = 10 * time.Second
+	// shortRest and longRest bound the wait for servers that never become idle. The compactions
+	// after millions of keys need the long one, or they would slow the next measurement down.
+	shortRest, longRest = 10 * time.Second, clusterTimeout
 )
 
 // cluster is a running store.
@@ -180,16 +181,16 @@ func (c *cluster) connect(ctx context.Context) (clients []Client, disconnect fun
 }
 
 // fill writes keys, and waits until the servers are idle.
-func (c *cluster) fill(ctx context.Context, clients []Client, from, to int) error {
+func (c *cluster) fill(ctx context.Context, clients []Client, from, to int, restLimit time.Duration) error {
 	if err := fill(ctx, clients, from, to, len(c.value)); err != nil {
 		return err
 	}
-	return c.rest(ctx)
+	return c.rest(ctx, restLimit)
 }
 
 // rest waits until the servers have finished their background work, such as compactions.
-func (c *cluster) rest(ctx context.Context) error {
-	for begin := time.Now(); time.Since(begin) < restLimit && ctx.Err() == nil; {
+func (c *cluster) rest(ctx context.Context, limit time.Duration) error {
+	for begin := time.Now(); time.Since(begin) < limit && ctx.Err() == nil; {
 		before := readUsage(c.running, c.dir)
 		sleep.For(ctx, 300*time.Millisecond)
 		after := readUsage(c.running, c.dir)

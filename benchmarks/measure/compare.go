@@ -17,7 +17,7 @@ func compare(ctx context.Context, c *cluster, o Options, report func(Result)) er
 	}
 	defer disconnect()
 	keys := o.Keys[0]
-	if err := c.fill(ctx, clients, 0, keys); err != nil {
+	if err := c.fill(ctx, clients, 0, keys, shortRest); err != nil {
 		return err
 	}
 	operations := []string{put, get}

@@ -32,13 +32,13 @@ func (c *cluster) grow(ctx context.Context, o Options, from, to int) (map[string
 		return nil, err
 	}
 	defer disconnect()
-	if err := c.load(ctx, clients, from, to); err != nil {
+	if err := c.fill(ctx, clients, from, to, longRest); err != nil {
 		return nil, err
 	}
 	values := map[string]float64{}
 	for _, w := range []struct{ operation, value string }{{put, putsPerSecond}, {get, getsPerSecond}} {
 		if w.operation == get {
-			if err := errors.Join(c.restFully(ctx), warm(ctx, clients, to)); err != nil {
+			if err := errors.Join(c.rest(ctx, longRest), warm(ctx, clients, to)); err != nil {
 				return nil, err
 			}
 		}
@@ -50,26 +50,6 @@ func (c *cluster) grow(ctx context.Context, o Options, from, to int) (map[string
 	}
 	values[memoryMB], values[diskMB] = residentMB(c.running), storedMB(c.nodes)
 	return values, nil
-}
-
-// load writes keys, and waits for the compactions that follow. After millions of keys those take
-// longer than one rest, and would take most of the processors from the next measurement.
-func (c *cluster) load(ctx context.Context, clients []Client, from, to int) error {
-	if err := fill(ctx, clients, from, to, len(c.value)); err != nil {
-		return err
-	}
-	return c.restFully(ctx)
-}
-
-// restFully is like rest, but waits up to clusterTimeout.
-func (c *cluster) restFully(ctx context.Context) error {
-	for range clusterTimeout / restLimit {
-		begin := time.Now()
-		if err := c.rest(ctx); err != nil || time.Since(begin) < restLimit {
-			return err
-		}
-	}
-	return nil
 }
 
 // restart kills two of the three servers and returns how long one of them takes from its start

@@ -39,28 +39,35 @@ func each(ctx context.Context, clients []Client, n int, do func(ctx context.Cont
 	return context.Cause(ctx)
 }
 
+// distribute is like each, but shares the numbers from 0 to n-1 among a few goroutines.
+func distribute(ctx context.Context, clients []Client, workers, n int, do func(ctx context.Context, i int, c Client) error) error {
+	var next atomic.Int64
+	return each(ctx, clients, workers, func(ctx context.Context, _ int, c Client) error {
+		for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
+			if err := do(ctx, int(i), c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // fill writes the keys with the numbers from to to-1.
 func fill(ctx context.Context, clients []Client, from, to, valueSize int) error {
 	batch := max(1, min(maxBatch, maxBatchBytes/(keySize+valueSize)))
-	var next atomic.Int64
-	next.Store(int64(from))
-	return each(ctx, clients, fillers, func(ctx context.Context, _ int, c Client) error {
-		values := newValues()
-		for {
-			first := int(next.Add(int64(batch))) - batch
-			if first >= to {
-				return nil
-			}
-			var pairs []Pair
-			for i := first; i < min(first+batch, to); i++ {
-				value := make([]byte, valueSize)
-				_, _ = values.Read(value)
-				pairs = append(pairs, Pair{Key(i), value})
-			}
-			if err := putAll(ctx, c, pairs); err != nil {
-				return fmt.Errorf("writing keys: %w", err)
-			}
+	batches := (to - from + batch - 1) / batch
+	return distribute(ctx, clients, fillers, batches, func(ctx context.Context, n int, c Client) error {
+		first, values := from+n*batch, newValues()
+		var pairs []Pair
+		for i := first; i < min(first+batch, to); i++ {
+			value := make([]byte, valueSize)
+			_, _ = values.Read(value)
+			pairs = append(pairs, Pair{Key(i), value})
 		}
+		if err := putAll(ctx, c, pairs); err != nil {
+			return fmt.Errorf("writing keys: %w", err)
+		}
+		return nil
 	})
 }
 
@@ -80,12 +87,9 @@ func putAll(ctx context.Context, c Client, pairs []Pair) (err error) {
 // warm reads each key, so that the measured gets find in memory what fits there, as in a store that
 // has run for long.
 func warm(ctx context.Context, clients []Client, keys int) error {
-	var next atomic.Int64
-	return each(ctx, clients, 8*fillers, func(ctx context.Context, _ int, c Client) error {
-		for i := next.Add(1) - 1; i < int64(keys); i = next.Add(1) - 1 {
-			if _, err := c.Get(ctx, Key(int(i))); err != nil {
-				return fmt.Errorf("reading keys: %w", err)
-			}
+	return distribute(ctx, clients, 8*fillers, keys, func(ctx context.Context, i int, c Client) error {
+		if _, err := c.Get(ctx, Key(i)); err != nil {
+			return fmt.Errorf("reading keys: %w", err)
 		}
 		return nil
 	})

@@ -121,3 +121,20 @@ func TestRefusedWritesAreErrorsOfMeasurements(t *testing.T) {
 		t.Errorf("%v; %d refusals left", err, m.refuses)
 	}
 }
+
+// failingWatcher is a store whose watches fail before they begin.
+type failingWatcher struct {
+	Client
+	err error
+}
+
+func (w failingWatcher) Watch(context.Context, []string, func(), func(string)) error { return w.err }
+
+func TestAFailedWatchEndsTheMeasurementWithItsError(t *testing.T) {
+	want := errors.New("too many watches")
+	ctx, stop := watching(t.Context(), []Client{failingWatcher{err: want}}, [][]string{{"a"}, {"b"}}, nil)
+	defer stop()
+	if err := context.Cause(ctx); !errors.Is(err, want) {
+		t.Fatalf("the context has ended with %v", err)
+	}
+}

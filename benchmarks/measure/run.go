@@ -20,7 +20,7 @@ func redis(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 	if err := compare(ctx, c, o, report); err != nil {
 		return err
 	}
-	if err := c.rest(ctx); err != nil {
+	if err := c.rest(ctx, shortRest); err != nil {
 		return err
 	}
 	return limiter(ctx, c, o, report)

@@ -31,7 +31,7 @@ func size(ctx context.Context, many *cluster, o Options, report func(Result)) er
 			return err
 		}
 		defer disconnect()
-		if err := c.load(ctx, clients, 0, o.Keys[i]); err != nil {
+		if err := c.fill(ctx, clients, 0, o.Keys[i], longRest); err != nil {
 			return err
 		}
 		both[i] = sized{c, clients, o.Keys[i]}
@@ -63,7 +63,7 @@ func rateOfSecond(ctx context.Context, both [2]sized, operation string, turns in
 		for i, s := range both {
 			measured, err := s.measure(ctx, s.clients, workload{operation, o.Clients[0], s.keys, o.ValueSize, 0, o.Duration / 20}, o.Duration)
 			before := readUsage(s.running, s.dir)
-			if err := errors.Join(err, s.restFully(ctx)); err != nil {
+			if err := errors.Join(err, s.rest(ctx, longRest)); err != nil {
 				return 0, err
 			}
 			left := readUsage(s.running, s.dir).serverCPU - before.serverCPU

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,20 +48,37 @@ func watch(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 			return err
 		}
 		defer disconnect()
-		if err := c.fill(ctx, its, 0, 2*keys); err != nil {
+		if err := c.fill(ctx, its, 0, 2*keys, shortRest); err != nil {
 			return err
 		}
 		clients[i] = its
 	}
 	memory := residentMB(c.running)
-	w, err := c.beginWatches(ctx, keys)
+	watchClients, disconnect, err := c.connect(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = w.end() }()
-	values := map[string]float64{}
-	if err := w.timeEvents(ctx, clients[1][0], values); err != nil {
-		return err
+	defer disconnect()
+	if _, ok := watchClients[0].(Watcher); !ok {
+		return fmt.Errorf("%s has no watches here", c.store.Name)
+	}
+	shares := make([][]string, watchers)
+	for i := range keys {
+		shares[i%watchers] = append(shares[i%watchers], Key(i))
+	}
+	events := make(chan time.Time, 1)
+	ctx, stop := watching(ctx, watchClients, shares, func(key string) {
+		if key == Key(0) {
+			select {
+			case events <- time.Now():
+			default:
+			}
+		}
+	})
+	defer stop()
+	values, err := timeEvents(ctx, clients[1][0], events)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	sleep.For(ctx, watchAge)
 	kinds := []struct {
@@ -84,98 +102,62 @@ func watch(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 	values[othersRate], values[othersCPU], values[watchedRate], values[watchedCPU] = rate(1), cpu(1), rate(2), cpu(2)
 	values[memoryMB] = residentMB(c.running) - memory
 	report(Result{Measured: Watch, Keys: keys, Clients: o.Clients[0], Values: values})
-	return w.end()
+	return context.Cause(ctx)
 }
 
-// watches are the running watches.
-type watches struct {
-	// first gets the time of each event of the key 0.
-	first chan time.Time
-	end   func() error
-}
-
-// beginWatches divides the keys among the watchers, and waits until all have begun.
-func (c *cluster) beginWatches(ctx context.Context, keys int) (*watches, error) {
-	clients, disconnect, err := c.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	w := &watches{first: make(chan time.Time, 1)}
-	changed := func(key string) {
-		if key == Key(0) {
-			select {
-			case w.first <- time.Now():
-			default:
-			}
-		}
-	}
-	var begun sync.WaitGroup
-	begun.Add(watchers)
-	ended := make(chan error, 1)
-	go func() {
-		ended <- each(ctx, clients, watchers, func(ctx context.Context, i int, client Client) error {
+// watching starts a watch for each list of keys, and waits until all have begun. The clients must
+// be Watchers. The returned context ends if a watch fails. stop ends the watches.
+func watching(ctx context.Context, clients []Client, watches [][]string, changed func(key string)) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var begun, ended sync.WaitGroup
+	begun.Add(len(watches))
+	for i, keys := range watches {
+		ended.Go(func() {
 			once := sync.OnceFunc(begun.Done)
 			defer once()
-			watcher, can := client.(Watcher)
-			if !can {
-				return fmt.Errorf("%s has no watches here", c.store.Name)
+			if err := clients[i%len(clients)].(Watcher).Watch(ctx, keys, once, changed); err != nil {
+				cancel(err)
 			}
-			var its []string
-			for key := i; key < keys; key += watchers {
-				its = append(its, Key(key))
-			}
-			err := watcher.Watch(ctx, its, once, changed)
-			if ctx.Err() != nil {
-				return nil
-			}
-			return err
 		})
-	}()
+	}
 	begun.Wait()
-	w.end = sync.OnceValue(func() error {
-		failed := context.Cause(ctx)
-		cancel()
-		err := <-ended
-		disconnect()
-		if errors.Is(err, context.Canceled) {
-			return failed
-		}
-		return err
-	})
-	return w, ctx.Err()
+	return ctx, func() {
+		cancel(nil)
+		ended.Wait()
+	}
 }
 
-// timeEvents measures the latency of events without load. A get takes two round trips: to the
-// leader, and from there to another server.
-func (w *watches) timeEvents(ctx context.Context, client Client, values map[string]float64) error {
+// timeEvents measures the latency of events without load. events gets the time of each event of
+// the key 0. A get takes two round trips: to the leader, and from there to another server.
+func timeEvents(ctx context.Context, client Client, events <-chan time.Time) (map[string]float64, error) {
 	took := map[string][]time.Duration{}
 	for range atRest {
 		sleep.For(ctx, restFor)
 		select {
-		case <-w.first: // of an earlier put
+		case <-events: // of an earlier put
 		default:
 		}
 		begin := time.Now()
 		if _, err := client.Get(ctx, Key(0)); err != nil {
-			return err
+			return nil, err
 		}
 		took[getMillis] = append(took[getMillis], time.Since(begin))
 		begin = time.Now()
 		if err := client.Put(ctx, Key(0), []byte("a value")); err != nil {
-			return err
+			return nil, err
 		}
 		took[putMillis] = append(took[putMillis], time.Since(begin))
 		select {
-		case at := <-w.first:
+		case at := <-events:
 			took[eventMillis] = append(took[eventMillis], at.Sub(begin))
 		case <-time.After(operationTimeout):
-			return errors.New("a watch got no event")
+			return nil, errors.New("a watch got no event")
 		}
 	}
+	values := map[string]float64{}
 	for name, all := range took {
 		slices.Sort(all)
 		values[name] = millis(quantile(all, 0.5))
 	}
-	return nil
+	return values, nil
 }
