@@ -59,7 +59,7 @@ func (s *simulated) do(o *objects.Operation) {
 
 // simulate lets clients use one object. Each operation takes effect somewhere between its call and
 // its return; lost ones have no answer, and may have none.
-func simulate(r *rand.Rand, m objects.Model, clients, steps int, lost float64, repeat bool) []objects.Operation {
+func simulate(r *rand.Rand, m objects.Model, clients, operations int, lost float64, repeat bool) []objects.Operation {
 	actions := map[objects.Model][]objects.Action{
 		objects.Counter: {objects.Add, objects.Add, objects.Count},
 		objects.Set:     {objects.Insert, objects.Insert, objects.Members, objects.Remove, objects.Contains},
@@ -71,55 +71,30 @@ func simulate(r *rand.Rand, m objects.Model, clients, steps int, lost float64, r
 		actions = actions[:3] // nothing is removed
 	}
 	var object simulated
-	var ops []objects.Operation
-	type state struct {
-		op      int // in ops, -1 for none
-		applied bool
-	}
-	states := make([]state, clients)
-	for i := range states {
-		states[i].op = -1
-	}
-	now := int64(0)
-	for range steps {
-		now++
-		i := r.IntN(clients)
-		c := &states[i]
-		switch {
-		case c.op < 0:
-			value := fmt.Sprint("v", len(ops))
-			if repeat {
-				value = fmt.Sprint("v", r.IntN(3))
-			}
-			o := objects.Operation{Client: i, Object: "o", Action: actions[r.IntN(len(actions))], Call: now, Return: objects.Never, Value: value}
-			switch o.Action {
-			case objects.Add:
-				o.Value, o.Number = "", int64(r.IntN(5)-1)
-			case objects.Acquire, objects.Release:
-				o.Value = fmt.Sprint("client", i)
-				if object.owner == o.Value {
-					o.Action = objects.Release
-				} else {
-					o.Action = objects.Acquire
-				}
-			case objects.Remove, objects.Contains:
-				o.Value = fmt.Sprint("v", r.IntN(len(ops)+1))
-			}
-			c.op, c.applied = len(ops), false
-			ops = append(ops, o)
-		case !c.applied && r.Float64() < lost/2:
-			c.op = -1 // it never takes effect
-		case !c.applied:
-			object.do(&ops[c.op])
-			c.applied = true
-		default:
-			if r.Float64() >= lost/2 {
-				ops[c.op].Return = now
-			}
-			c.op = -1
+	w := workload{clients: clients, operations: operations, unknown: lost}
+	w.call = func(client, index int) objects.Operation {
+		o := objects.Operation{Object: "o", Action: actions[r.IntN(len(actions))], Value: fmt.Sprint("v", index)}
+		if repeat {
+			o.Value = fmt.Sprint("v", r.IntN(3))
 		}
+		switch o.Action {
+		case objects.Add:
+			o.Value, o.Number = "", int64(r.IntN(5)-1)
+		case objects.Acquire, objects.Release:
+			o.Action, o.Value = objects.Acquire, fmt.Sprint("client", client)
+			if object.owner == o.Value {
+				o.Action = objects.Release
+			}
+		case objects.Remove, objects.Contains:
+			o.Value = fmt.Sprint("v", r.IntN(index+1))
+		}
+		return o
 	}
-	return ops
+	w.execute = func(o *objects.Operation, _ bool) bool {
+		object.do(o)
+		return true
+	}
+	return w.run(r)
 }
 
 // spoil changes an answer.
@@ -153,10 +128,7 @@ func TestRulesAgreeWithTheSearch(t *testing.T) {
 		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		for _, m := range simulatedModels {
 			for range 5 {
-				ops := simulate(r, m, 1+r.IntN(4), 10+r.IntN(25), []float64{0, 0.2}[r.IntN(2)], r.IntN(4) == 0)
-				if len(ops) == 0 {
-					continue
-				}
+				ops := simulate(r, m, 1+r.IntN(4), 4+r.IntN(10), []float64{0, 0.2}[r.IntN(2)], r.IntN(4) == 0)
 				spoiled := r.IntN(2) == 0
 				if spoiled {
 					spoil(r, ops)
@@ -189,14 +161,7 @@ func checkCore(t require.TestingT, ops []objects.Operation, f *objects.Finding) 
 	if f.Model != objects.Set && f.Model != objects.List && !strings.HasPrefix(f.Why, "no order") {
 		return // the sentence speaks of the others, too
 	}
-	forgetful := slices.Clone(ops)
-	for i := range forgetful {
-		same := func(o objects.Operation) bool { return o.Call == forgetful[i].Call }
-		if !slices.ContainsFunc(f.Operations, same) {
-			forgetful[i].Return = objects.Never
-		}
-	}
-	legal, decided := objects.SearchAlone(forgetful, fewSteps)
+	legal, decided := objects.SearchAlone(storeForget(ops, f), fewSteps)
 	require.True(t, !legal || !decided, "%s\n%v\nof %v", f.Why, f.Operations, ops)
 }
 

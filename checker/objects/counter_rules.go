@@ -121,12 +121,12 @@ func counterBacklog(ops []*Operation, events []counterEvent, sign int64) decisio
 	var value int64
 	var witness *Operation // the last read that raised the value
 	left := make([]int64, len(ops))
-	pending := &counterPending{ops: ops}
+	var pending earliestFirst // the additions, by their returns
 	for _, e := range events {
 		switch o := ops[e.op]; {
 		case o.Action == Add && !e.returned:
 			left[e.op] = sign * o.Number
-			heap.Push(pending, e.op)
+			heap.Push(&pending, timedIndex{o.Return, int(e.op)})
 		case o.Action == Add:
 			value, left[e.op] = value+left[e.op], 0
 		case !e.returned && sign*o.Number < value:
@@ -138,36 +138,17 @@ func counterBacklog(ops []*Operation, events []counterEvent, sign int64) decisio
 				o.Number, bound, sign*value), cmp.Or(witness, o), o)
 		case e.returned:
 			for value < sign*o.Number {
-				first := pending.list[0]
+				first := pending[0].index
 				piece := min(left[first], sign*o.Number-value)
 				value, left[first], witness = value+piece, left[first]-piece, o
 				if left[first] == 0 {
-					heap.Pop(pending)
+					heap.Pop(&pending)
 				}
 			}
 		}
-		for pending.Len() > 0 && left[pending.list[0]] == 0 {
-			heap.Pop(pending)
+		for pending.Len() > 0 && left[pending[0].index] == 0 {
+			heap.Pop(&pending)
 		}
 	}
 	return decision{}
-}
-
-// counterPending is a heap of additions, with the one that returns first on top.
-type counterPending struct {
-	ops  []*Operation
-	list []int32
-}
-
-func (p *counterPending) Len() int      { return len(p.list) }
-func (p *counterPending) Swap(i, j int) { p.list[i], p.list[j] = p.list[j], p.list[i] }
-func (p *counterPending) Push(x any)    { p.list = append(p.list, x.(int32)) }
-
-func (p *counterPending) Less(i, j int) bool {
-	return p.ops[p.list[i]].Return < p.ops[p.list[j]].Return
-}
-
-func (p *counterPending) Pop() any {
-	p.list = p.list[:len(p.list)-1]
-	return nil
 }

@@ -54,7 +54,7 @@ type listValue struct {
 	// all is sorted by Call. The appends before all[called] are in ready, or placed.
 	all    []int
 	called int
-	ready  listHeap
+	ready  earliestFirst
 }
 
 func newListReplay(ops []*Operation) *listReplay {
@@ -125,11 +125,11 @@ func (l *listReplay) placeAppend(reads []*Operation) decision {
 			l.appendsPlaced[i], v.called = true, 1
 			return decision{}
 		}
-		heap.Push(&v.ready, listCandidate{i, l.ops[i].Return})
+		heap.Push(&v.ready, timedIndex{l.ops[i].Return, i})
 	}
 	switch {
 	case len(v.ready) > 0:
-		l.appendsPlaced[heap.Pop(&v.ready).(listCandidate).index] = true
+		l.appendsPlaced[heap.Pop(&v.ready).(timedIndex).index] = true
 		return decision{}
 	case v.called < len(v.all):
 		return l.explain(due, l.ops[v.all[v.called]], reads)
@@ -202,23 +202,4 @@ func readOutOfOrder(early, late *Operation) decision {
 		why = fmt.Sprintf("a read%s lacks appends that an earlier read%s had already shown", late.cited(), early.cited())
 	}
 	return violation(why, early, late)
-}
-
-type listCandidate struct {
-	index   int
-	returns int64
-}
-
-// listHeap has the append that returns first on top.
-type listHeap []listCandidate
-
-func (h listHeap) Len() int           { return len(h) }
-func (h listHeap) Less(i, j int) bool { return h[i].returns < h[j].returns }
-func (h listHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *listHeap) Push(x any)        { *h = append(*h, x.(listCandidate)) }
-
-func (h *listHeap) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }

@@ -118,16 +118,14 @@ type scriptedCase struct {
 
 func checkScripted(t *testing.T, m objects.Model, cases []scriptedCase) {
 	for _, c := range cases {
-		r, err := objects.Check(m, scripted(c.script), withoutSearch)
-		require.NoError(t, err)
-		require.Empty(t, r.Undecided, c.script)
-		if c.why == "" {
-			require.Empty(t, r.Findings, c.script)
-			continue
-		}
-		require.Len(t, r.Findings, 1, c.script)
-		require.Contains(t, r.Findings[0].Why, c.why, c.script)
-		require.Len(t, r.Findings[0].Operations, c.listed, c.script)
+		t.Run(c.script, func(t *testing.T) {
+			f := storeFinding(t, m, scripted(c.script), withoutSearch)
+			require.Equal(t, c.why == "", f == nil, "%+v", f)
+			if f != nil {
+				require.Contains(t, f.Why, c.why)
+				require.Len(t, f.Operations, c.listed)
+			}
+		})
 	}
 }
 
@@ -206,9 +204,7 @@ func TestRetriedEnqueuesNeedNoSearch(t *testing.T) {
 	requireFastVerdict(t, objects.Queue, ops, false)
 }
 
-func requireFastVerdict(t require.TestingT, m objects.Model, ops []objects.Operation, broken bool) {
-	r, err := objects.Check(m, ops, withoutSearch)
-	require.NoError(t, err)
-	require.Empty(t, r.Undecided)
-	require.Equal(t, broken, len(r.Findings) > 0, "%+v", r.Findings)
+func requireFastVerdict(t testing.TB, m objects.Model, ops []objects.Operation, broken bool) {
+	f := storeFinding(t, m, ops, withoutSearch)
+	require.Equal(t, broken, f != nil, "%+v", f)
 }

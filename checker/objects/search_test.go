@@ -24,7 +24,7 @@ func TestSearchAgreesWithPorcupine(t *testing.T) {
 	for _, m := range simulatedModels {
 		violations := 0
 		for range 150 * *referenceScale {
-			ops := simulate(r, m, 1+r.IntN(4), 10+r.IntN(20), []float64{0, 0.3}[r.IntN(2)], r.IntN(2) == 0)
+			ops := simulate(r, m, 1+r.IntN(4), 4+r.IntN(9), []float64{0, 0.3}[r.IntN(2)], r.IntN(2) == 0)
 			if r.IntN(2) == 0 {
 				spoil(r, ops)
 			}

@@ -370,3 +370,17 @@ func sortByTime(list []timedIndex) {
 		return a.index - b.index
 	})
 }
+
+// earliestFirst is a heap with the earliest time on top.
+type earliestFirst []timedIndex
+
+func (h earliestFirst) Len() int           { return len(h) }
+func (h earliestFirst) Less(i, j int) bool { return h[i].time < h[j].time }
+func (h earliestFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *earliestFirst) Push(x any)        { *h = append(*h, x.(timedIndex)) }
+
+func (h *earliestFirst) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
