@@ -3,6 +3,7 @@ package linear
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -87,16 +88,12 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 		return res
 	}
 	byKey := make(map[string][]*history.Operation)
-	var keys []string
 	for i := range h.Operations {
 		op := &h.Operations[i]
 		res.count(op.Outcome)
-		if byKey[op.Key] == nil {
-			keys = append(keys, op.Key)
-		}
 		byKey[op.Key] = append(byKey[op.Key], op)
 	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(byKey))
 	res.Keys = len(keys)
 	o.Progress.Expect(len(h.Operations))
 	for i, key := range keys {

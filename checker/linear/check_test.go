@@ -7,51 +7,19 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/stretchr/testify/require"
 )
 
-// The operations below are written as call, return, and what matters. A return of 0 is an unknown
-// outcome.
-
-func op(kind history.Kind, call, ret int64, value string, res history.Result) history.Operation {
-	o := history.Operation{
-		ID: history.OpID(call), Client: uint64(call), Call: call, Return: ret, Outcome: history.OK,
-		Input: history.Input{Kind: kind, Key: "k", Value: value}, Result: res,
-	}
-	if ret == 0 {
-		o.Return, o.Outcome, o.Result = history.Never, history.Unknown, history.Result{}
-	}
-	return o
-}
-
-func put(call, ret int64, value string, version uint64) history.Operation {
-	return op(history.Put, call, ret, value, history.Result{Version: version})
-}
-
-func get(call, ret int64, value string, version uint64) history.Operation {
-	return op(history.Get, call, ret, "", history.Result{Found: true, Value: value, Version: version})
-}
-
-func absent(call, ret int64) history.Operation {
-	return op(history.Get, call, ret, "", history.Result{})
-}
+var (
+	op, put, get, absent    = checkertest.Op, checkertest.Put, checkertest.Get, checkertest.Absent
+	casValue, swap, refused = checkertest.CASValue, checkertest.CASVersion, checkertest.Refused
+)
 
 func erase(call, ret int64, found bool, version uint64) history.Operation {
 	return op(history.Erase, call, ret, "", history.Result{Found: found, Version: version})
-}
-
-func swap(call, ret int64, expect uint64, value string, version uint64) history.Operation {
-	o := op(history.CASVersion, call, ret, value, history.Result{Swapped: true, Version: version})
-	o.ExpectVersion = expect
-	return o
-}
-
-func refused(call, ret int64, expect uint64, actual string, version uint64) history.Operation {
-	o := op(history.CASVersion, call, ret, "never", history.Result{Found: actual != "", Value: actual, Version: version})
-	o.ExpectVersion = expect
-	return o
 }
 
 func check(t *testing.T, ops ...history.Operation) *linear.Result {
@@ -139,11 +107,7 @@ func TestUnknownCompareAndSetNeedsItsCondition(t *testing.T) {
 // kept. Method: two of them write the same value, only one could have; a chain of two unseen writes
 // explains the read.
 func TestUnknownChainWithRepeatedValuesIsKept(t *testing.T) {
-	from := func(call int64, expect, value string) history.Operation {
-		o := op(history.CASValue, call, 0, value, history.Result{})
-		o.ExpectValue = expect
-		return o
-	}
+	from := func(call int64, expect, value string) history.Operation { return casValue(call, 0, expect, value, 0) }
 	legal(t, put(1, 0, "x", 0), from(2, "x", "y"), from(3, "q", "y"), get(4, 5, "y", 2))
 	legal(t, put(1, 0, "x", 0), from(2, "x", "y"), from(3, "y", "z"), get(4, 5, "z", 3))
 	violates(t, "no-order-for-get", 4, put(1, 0, "w", 0), from(2, "x", "y"), from(3, "q", "y"), get(4, 5, "y", 2))
@@ -153,16 +117,8 @@ func TestUnknownChainWithRepeatedValuesIsKept(t *testing.T) {
 // three such writes, and a read that was called one event before that response and precedes them
 // all.
 func TestUnknownChainMayTakeEffectAtTheLastMoment(t *testing.T) {
-	from := func(call, ret int64, expect, value string) history.Operation {
-		o := op(history.CASValue, call, ret, value, history.Result{Swapped: true})
-		if ret == 0 {
-			o.Result = history.Result{}
-		}
-		o.ExpectValue = expect
-		return o
-	}
 	h := &history.History{Operations: []history.Operation{
-		put(1, 0, "a", 0), from(2, 0, "a", "b"), from(3, 0, "b", "c"), from(4, 6, "c", "d"), absent(5, 7),
+		put(1, 0, "a", 0), casValue(2, 0, "a", "b", 0), casValue(3, 0, "b", "c", 0), casValue(4, 6, "c", "d", 0), absent(5, 7),
 	}}
 	require.NoError(t, h.Validate())
 	require.Empty(t, linear.Check(h, linear.Options{PorcupineOnly: true}).Findings)

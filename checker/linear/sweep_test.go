@@ -1,9 +1,7 @@
 package linear_test
 
 import (
-	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,71 +15,9 @@ import (
 // register makes a linearizable history as Jepsen's tests do: reads, writes and compare-and-sets of
 // a few values by some clients, without versions. A part of the outcomes gets lost.
 func register(rng *rand.Rand, n, clients, values int, lossy float64) *history.History {
-	type call struct {
-		id   history.OpID
-		in   history.Input
-		done bool
-		res  history.Result
-	}
-	rec := history.NewRecorder()
-	var state string
-	var busy []*call
-	effect := func(c *call) {
-		if c.done {
-			return
-		}
-		c.done = true
-		switch {
-		case c.in.Kind == history.Get:
-			c.res = history.Result{Found: state != "", Value: state}
-		case c.in.Kind == history.Erase:
-			c.res.Found = state != ""
-			if rng.IntN(2) == 0 {
-				c.res = history.Result{FoundUnknown: true}
-			}
-			state = ""
-		case c.in.Kind == history.CASValue && state != c.in.ExpectValue, c.in.Kind == history.PutIfAbsent && state != "":
-			c.res = history.Result{Found: state != "", Value: state}
-		default:
-			state, c.res.Swapped = c.in.Value, c.in.Kind.Conditional()
-		}
-	}
-	value := func() string { return fmt.Sprint(rng.IntN(values)) }
-	for rec.Len() < n || len(busy) > 0 {
-		if rec.Len() < n && len(busy) < clients && rng.IntN(2) == 0 {
-			in := history.Input{Kind: []history.Kind{history.Get, history.Put, history.CASValue, history.PutIfAbsent, history.Erase}[min(rng.IntN(12)/3, 4)], Key: "k"}
-			if rng.IntN(20) == 0 {
-				in.Kind = history.Erase
-			}
-			if in.Kind.CarriesValue() {
-				in.Value = value()
-			}
-			if in.Kind == history.CASValue {
-				in.ExpectValue = value()
-			}
-			busy = append(busy, &call{id: rec.Invoke(0, in, 0), in: in})
-			continue
-		}
-		if len(busy) == 0 {
-			continue
-		}
-		at := rng.IntN(len(busy))
-		c := busy[at]
-		if rng.Float64() < lossy {
-			if rng.IntN(2) == 0 {
-				effect(c)
-			}
-			rec.Complete(c.id, history.Unknown, history.Result{}, "", 0)
-		} else {
-			effect(c)
-			if rng.IntN(2) == 0 {
-				continue // it took effect, and responds later
-			}
-			rec.Complete(c.id, history.OK, c.res, "", 0)
-		}
-		busy = slices.Delete(busy, at, at+1)
-	}
-	return rec.History(history.Header{})
+	return checkertest.Simulate(rng, checkertest.Shape{
+		Operations: n, Clients: clients, Values: values, Lossy: lossy, Hide: 1, Unversioned: true, Blind: true,
+	})
 }
 
 // Goal: LIN-1 and LIN-2 for the sweep alone. Method: small histories of two or three values, most
@@ -159,9 +95,7 @@ func TestFewValuesAreDecided(t *testing.T) {
 // without the option.
 func TestInitialValue(t *testing.T) {
 	zero := "0"
-	cas := op(history.CASValue, 3, 4, "3", history.Result{Swapped: true})
-	cas.ExpectValue = "0"
-	h := &history.History{Operations: []history.Operation{get(1, 2, "0", 0), cas, get(5, 6, "3", 0)}}
+	h := &history.History{Operations: []history.Operation{get(1, 2, "0", 0), casValue(3, 4, "0", "3", 0), get(5, 6, "3", 0)}}
 	require.Empty(t, linear.Check(h, linear.Options{Initial: &zero}).Findings)
 	require.Len(t, linear.Check(h, linear.Options{}).Findings, 1)
 	h.Operations = []history.Operation{put(1, 2, "1", 0), get(3, 4, "0", 0)}

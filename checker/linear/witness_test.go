@@ -1,7 +1,6 @@
 package linear_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -12,114 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// logStore is a correct store that decides every operation at an index of its log and reports that
-// index: a write's version is its index, and a read reports the end of the log. Requests that get
-// lost may be decided much later, or never.
-type logStore struct {
-	rng     *rand.Rand
-	rec     *history.Recorder
-	index   uint64
-	now     history.Result // of a read
-	sent    []*sentOp
-	written []string
-	// lossy is the chance that a client gives up.
-	lossy float64
-}
-
-type sentOp struct {
-	id            history.OpID
-	in            history.Input
-	res           history.Result
-	decided, gone bool
-}
-
-// runLogStore runs n operations on one key.
+// runLogStore runs n operations on one key of a correct store that reports its log indexes.
 func runLogStore(rng *rand.Rand, n, clients int, lossy float64) *history.History {
-	s := &logStore{rng: rng, rec: history.NewRecorder(), index: 1, lossy: lossy}
-	for open := 0; s.rec.Len() < n || open > 0; {
-		switch pick := rng.IntN(3); {
-		case pick == 0 && s.rec.Len() < n && open < clients:
-			s.send()
-			open++
-		case pick == 1 && len(s.sent) > 0:
-			s.decide(s.sent[rng.IntN(len(s.sent))])
-		case pick == 2 && len(s.sent) > 0:
-			if s.end(rng.IntN(len(s.sent))) {
-				open--
-			}
-		}
-	}
-	return s.rec.History(history.Header{Source: "test"})
-}
-
-func (s *logStore) send() {
-	in := history.Input{Kind: history.Kind(1 + s.rng.IntN(6)), Key: "k"}
-	if in.Kind.CarriesValue() {
-		in.Value = fmt.Sprintf("v%d", s.rec.Len())
-		s.written = append(s.written, in.Value)
-	}
-	switch in.Kind {
-	case history.CASValue:
-		in.ExpectValue = s.written[s.rng.IntN(len(s.written))]
-		if s.now.Found && s.rng.IntN(3) > 0 {
-			in.ExpectValue = s.now.Value
-		}
-	case history.CASVersion:
-		in.ExpectVersion = max(1, s.now.Version)
-	}
-	s.sent = append(s.sent, &sentOp{id: s.rec.Invoke(1, in, 0), in: in})
-}
-
-// decide lets an operation take effect at a later index, with a gap for the writes of other keys.
-func (s *logStore) decide(p *sentOp) {
-	if p.decided {
-		return
-	}
-	p.decided = true
-	if p.in.Kind == history.Get {
-		p.res = s.now
-		p.res.Partition, p.res.Index = 1, s.index
-		return
-	}
-	s.index += 1 + uint64(s.rng.IntN(3)/2)
-	p.res.Partition, p.res.Index = 1, s.index
-	before, holds := s.now, true
-	switch p.in.Kind {
-	case history.Erase:
-		p.res.Found = before.Found
-		s.now = history.Result{}
-		return
-	case history.PutIfAbsent:
-		holds = !before.Found
-	case history.CASValue:
-		holds = before.Found && before.Value == p.in.ExpectValue
-	case history.CASVersion:
-		holds = before.Found && before.Version == p.in.ExpectVersion
-	}
-	if !holds {
-		p.res.Found, p.res.Value, p.res.Version = before.Found, before.Value, before.Version
-		return
-	}
-	p.res.Swapped, p.res.Version = p.in.Kind.Conditional(), s.index
-	s.now = history.Result{Found: true, Value: p.in.Value, Version: s.index}
-}
-
-// end responds to an operation, or gives up on it. It reports whether the client continues.
-func (s *logStore) end(i int) bool {
-	p := s.sent[i]
-	switch {
-	case p.gone:
-		return false
-	case s.rng.Float64() < s.lossy:
-		s.rec.Complete(p.id, history.Unknown, history.Result{}, "timeout", 0)
-		p.gone = true // and may still be decided
-		return true
-	case !p.decided:
-		return false
-	}
-	s.rec.Complete(p.id, history.OK, p.res, "", 0)
-	s.sent = append(s.sent[:i], s.sent[i+1:]...)
-	return true
+	return checkertest.Simulate(rng, checkertest.Shape{Operations: n, Clients: clients, Lossy: lossy, Logged: true})
 }
 
 // corrupt changes a few responses, indexes and event times at random.

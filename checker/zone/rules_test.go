@@ -5,57 +5,19 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
 	"github.com/stretchr/testify/require"
 )
 
-// The operations below are written as call, return, and what matters. A return of 0 is an unknown
-// outcome.
-
-func op(kind history.Kind, call, ret int64, value string, res history.Result) history.Operation {
-	o := history.Operation{
-		ID: history.OpID(call), Call: call, Return: ret, Outcome: history.OK,
-		Input: history.Input{Kind: kind, Key: "k", Value: value}, Result: res,
-	}
-	if ret == 0 {
-		o.Return, o.Outcome, o.Result = history.Never, history.Unknown, history.Result{}
-	}
-	return o
-}
-
-func put(call, ret int64, value string, version uint64) history.Operation {
-	return op(history.Put, call, ret, value, history.Result{Version: version})
-}
-
-func get(call, ret int64, value string, version uint64) history.Operation {
-	return op(history.Get, call, ret, "", history.Result{Found: true, Value: value, Version: version})
-}
-
-func absent(call, ret int64) history.Operation {
-	return op(history.Get, call, ret, "", history.Result{})
-}
+var (
+	op, put, get, absent                 = checkertest.Op, checkertest.Put, checkertest.Get, checkertest.Absent
+	casValue, casVersion, refusedVersion = checkertest.CASValue, checkertest.CASVersion, checkertest.Refused
+)
 
 func erase(call, ret int64, version uint64) history.Operation {
 	return op(history.Erase, call, ret, "", history.Result{Found: true, Version: version})
-}
-
-func casValue(call, ret int64, expect, value string, version uint64) history.Operation {
-	o := op(history.CASValue, call, ret, value, history.Result{Swapped: true, Version: version})
-	o.ExpectValue = expect
-	return o
-}
-
-func casVersion(call, ret int64, expect uint64, value string, version uint64) history.Operation {
-	o := op(history.CASVersion, call, ret, value, history.Result{Swapped: true, Version: version})
-	o.ExpectVersion = expect
-	return o
-}
-
-func refusedVersion(call, ret int64, expect uint64, actual string, version uint64) history.Operation {
-	o := op(history.CASVersion, call, ret, "never", history.Result{Found: true, Value: actual, Version: version})
-	o.ExpectVersion = expect
-	return o
 }
 
 func check(ops ...history.Operation) zone.Result {

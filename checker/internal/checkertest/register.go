@@ -21,6 +21,13 @@ type Shape struct {
 	// DeleteVersions makes deletes report their versions (subject to Hide), and Places makes them
 	// report their log positions.
 	DeleteVersions, Places bool
+	// Logged makes every response report the log index at which it was decided. The version of a
+	// write is then its index.
+	Logged bool
+	// Values, unless it is 0, is the number of values that all writes choose from.
+	Values int
+	// Blind makes half of the deletes conceal whether they found the key.
+	Blind bool
 }
 
 // simulation is a correct register used at random: every operation takes effect at a random point
@@ -32,6 +39,7 @@ type simulation struct {
 	value   string
 	present bool
 	version uint64
+	index   uint64
 	written []string
 	pending []*request
 	waiting int
@@ -47,7 +55,7 @@ type request struct {
 
 // Simulate returns a history of one key that is linearizable by construction.
 func Simulate(rng *rand.Rand, of Shape) *history.History {
-	s := &simulation{Shape: of, rng: rng, rec: history.NewRecorder()}
+	s := &simulation{Shape: of, rng: rng, rec: history.NewRecorder(), index: 1}
 	for s.rec.Len() < of.Operations || s.waiting > 0 {
 		switch i := rng.IntN(3); {
 		case i == 0 && s.rec.Len() < of.Operations && s.waiting < of.Clients:
@@ -71,6 +79,9 @@ func (s *simulation) invoke() {
 	}
 	if in.Kind.CarriesValue() {
 		in.Value = fmt.Sprintf("v%d", s.rec.Len())
+		if s.Values > 0 {
+			in.Value = fmt.Sprint(s.rng.IntN(s.Values))
+		}
 		if len(s.written) > 0 && s.rng.Float64() < s.Repeat {
 			in.Value = s.written[s.rng.IntN(len(s.written))]
 		}
@@ -97,6 +108,12 @@ func (s *simulation) takeEffect(p *request) {
 		return
 	}
 	p.done = true
+	if s.Logged {
+		if p.in.Kind != history.Get {
+			s.index += 1 + uint64(s.rng.IntN(3)/2) // with gaps for the writes of other keys
+		}
+		p.result.Partition, p.result.Index = 1, s.index
+	}
 	holds := true
 	switch p.in.Kind {
 	case history.Get:
@@ -121,6 +138,9 @@ func (s *simulation) takeEffect(p *request) {
 		return
 	}
 	s.version += 1 + uint64(s.rng.IntN(3)/2)
+	if s.Logged {
+		s.version = s.index
+	}
 	s.value, s.present = p.in.Value, p.in.Kind != history.Erase
 	p.result.Swapped = p.in.Kind.Conditional()
 	s.reportVersion(p, s.present || s.DeleteVersions)
@@ -153,6 +173,8 @@ func (s *simulation) finish(i int) {
 		s.waiting++
 	case !p.done:
 		return
+	case s.Blind && p.in.Kind == history.Erase && s.rng.IntN(2) == 0:
+		s.rec.Complete(p.id, history.OK, history.Result{FoundUnknown: true}, "", 0)
 	default:
 		s.rec.Complete(p.id, history.OK, p.result, "", 0)
 	}
