@@ -26,8 +26,7 @@ func withApplyDelay(t *testing.T) (g *group, l, f *testNode) {
 func TestFollowerDelaysApplying(t *testing.T) {
 	g, l, f := withApplyDelay(t)
 	w := l.put("k", "v")
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	g.heartbeat(1)
 	require.True(t, w.ends == 1, "the leader does not wait")
 	committed := f.r.Raft().Applicable()
@@ -35,8 +34,7 @@ func TestFollowerDelaysApplying(t *testing.T) {
 	require.Equal(t, g.now.Add(20*time.Millisecond), f.r.Deadline())
 	g.now = f.r.Deadline()
 	f.r.Tick(g.now)
-	f.turn()
-	g.settle()
+	f.finishTurn()
 	require.Equal(t, committed, f.r.applied)
 	require.Equal(t, env.Never, f.r.applyDelay.until)
 }
@@ -58,8 +56,7 @@ func TestApplyDelayEndsEarly(t *testing.T) {
 		},
 		"a stale read": func(l, f *testNode) *read {
 			l.put("k", "v")
-			l.turn()
-			l.g.settle()
+			l.finishTurn()
 			l.g.heartbeat(1)
 			require.Less(t, f.r.applied, l.r.applied)
 			return f.get("k", true)
@@ -69,8 +66,7 @@ func TestApplyDelayEndsEarly(t *testing.T) {
 			g, l, f := withApplyDelay(t)
 			rd := do(l, f)
 			l.turn()
-			f.turn()
-			g.settle()
+			f.finishTurn()
 			g.heartbeat(1)
 			require.Equal(t, l.r.applied, f.r.applied)
 			require.True(t, rd == nil || string(rd.value.Value) == "v")
@@ -85,14 +81,12 @@ func TestDelayedEntriesWaitOnlyOnce(t *testing.T) {
 	for range 10 {
 		l.put("k", "v")
 	}
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	g.heartbeat(1)
 	require.Less(t, f.r.applied, l.r.applied)
 	g.now = f.r.Deadline()
 	f.r.Tick(g.now)
-	f.turn()
-	g.settle()
+	f.finishTurn()
 	require.Equal(t, l.r.applied, f.r.applied)
 }
 
@@ -113,8 +107,7 @@ func TestApplyDelayDoesNotSpinDuringAnInstallation(t *testing.T) {
 	require.NotEqual(t, env.Never, f.r.applyDelay.until, "the follower is still delaying entries")
 
 	g.now = f.r.applyDelay.until
-	f.r.Tick(g.now)
-	f.turn()
+	f.tick()
 	require.Greater(t, f.r.Deadline(), g.now)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 }

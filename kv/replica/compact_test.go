@@ -21,8 +21,7 @@ func compacting(size int) func(*Config) {
 func (g *group) fill(l *testNode, n int) {
 	for i := range n {
 		l.put(fmt.Sprint("k", i%5), strings.Repeat("v", 40))
-		l.turn()
-		g.settle()
+		l.finishTurn()
 	}
 }
 
@@ -38,12 +37,10 @@ func (h *testNode) logBytes() (size int) {
 // write.
 func TestLogStaysBounded(t *testing.T) {
 	const size = 4000
-	g := newGroup(t, 3, compacting(size))
-	l := g.elect(1)
+	g, l := settled(t, 3, compacting(size))
 	for i := range 3000 {
 		l.put(fmt.Sprint("k", i%5), strings.Repeat("v", 40))
-		l.turn()
-		g.settle()
+		l.finishTurn()
 		for _, h := range g.nodes {
 			require.Less(t, h.logBytes(), 3*size, "write %d", i)
 			require.LessOrEqual(t, len(h.r.compactor.points), 4)
@@ -61,8 +58,7 @@ func TestLogStaysBounded(t *testing.T) {
 // Goal: REP-10 (mutants SNAP-11, SNAP-19), only durable state is compacted. Method: delay the
 // flush, crash at each point around it, and restart.
 func TestOnlyDurableStateIsCompacted(t *testing.T) {
-	g := newGroup(t, 1, compacting(500))
-	l := g.elect(1)
+	g, l := settled(t, 1, compacting(500))
 	for i := range 200 {
 		l.put("k", fmt.Sprint(i, strings.Repeat("v", 40)))
 		l.turn()
@@ -113,8 +109,7 @@ func (h *testNode) durableApplied() uint64 {
 
 // Goal: a failed flush stops the node. Method: break the disk.
 func TestFailedFlushStopsTheNode(t *testing.T) {
-	g := newGroup(t, 1, compacting(500))
-	l := g.elect(1)
+	_, l := settled(t, 1, compacting(500))
 	for len(l.jobs[env.LaneSnapshot]) == 0 {
 		l.put("k", strings.Repeat("v", 40))
 		l.turn()
@@ -132,8 +127,7 @@ func TestFailedFlushStopsTheNode(t *testing.T) {
 // follower's disk, or isolate it, and write.
 func TestLeaderKeepsTheLogForActiveFollowersWithinBounds(t *testing.T) {
 	const size = 1000
-	slow := newGroup(t, 3, compacting(size))
-	l := slow.elect(1)
+	slow, l := settled(t, 3, compacting(size))
 	behind := slow.nodes[2].r.Raft().LastIndex()
 	longest := 0
 	for range 400 {
@@ -159,8 +153,7 @@ func TestLeaderKeepsTheLogForActiveFollowersWithinBounds(t *testing.T) {
 	silent.heartbeat(1)
 	for range 100 {
 		l.put("k", strings.Repeat("v", 40))
-		l.turn()
-		silent.settle()
+		l.finishTurn()
 		require.Less(t, l.logBytes(), 4*size)
 	}
 }

@@ -83,6 +83,12 @@ func newGroup(t require.TestingT, n int, tune func(*Config)) *group {
 	return g
 }
 
+// settled returns a group whose leader has committed an entry of its term.
+func settled(t require.TestingT, n int, tune func(*Config)) (*group, *testNode) {
+	g := newGroup(t, n, tune)
+	return g, g.elect(1)
+}
+
 // add creates a node for a new, empty replica. It replaces an older replica with the same node id.
 func (g *group) add(id raft.ReplicaID) *testNode {
 	h := &testNode{g: g, id: id, proposed: map[string]bool{}}
@@ -289,13 +295,19 @@ func (h *testNode) persist() {
 	h.turn()
 }
 
+// takeJob removes the oldest job from the lane, without running it.
+func (h *testNode) takeJob(lane env.Lane) env.Job {
+	job := h.jobs[lane][0]
+	h.jobs[lane] = h.jobs[lane][1:]
+	return job
+}
+
 // run runs and completes the oldest job of the lane; it reports whether there was one.
 func (h *testNode) run(lane env.Lane) bool {
 	if len(h.jobs[lane]) == 0 {
 		return false
 	}
-	job := h.jobs[lane][0]
-	h.jobs[lane] = h.jobs[lane][1:]
+	job := h.takeJob(lane)
 	job.Run()
 	job.Done()
 	h.turn()
@@ -306,6 +318,18 @@ func (h *testNode) turn() {
 	h.checkWriteBytes()
 	h.r.Turn(h.g.now)
 	h.checkWriteBytes()
+}
+
+// finishTurn runs a turn, and settles the group.
+func (h *testNode) finishTurn() {
+	h.turn()
+	h.g.settle()
+}
+
+// tick gives the replica a tick at the current time, and a turn.
+func (h *testNode) tick() {
+	h.r.Tick(h.g.now)
+	h.turn()
 }
 
 // checkWriteBytes checks REP-8 by recounting the pending writes.
@@ -397,8 +421,7 @@ func (g *group) settle() {
 func (g *group) campaign(id raft.ReplicaID) {
 	h := g.nodes[id-1]
 	g.now = max(g.now, h.r.Deadline())
-	h.r.Tick(g.now)
-	h.turn()
+	h.tick()
 }
 
 // elect makes a replica the leader of a settled group.
@@ -502,6 +525,13 @@ func command(key, value string) []byte {
 // put submits a write, without a turn.
 func (h *testNode) put(key, value string) *write {
 	w := &write{outcome: outcome{t: h.g.t, name: fmt.Sprintf("put %s %s at %d", key, value, h.id)}, payload: command(key, value)}
+	h.r.Write(w.payload, w)
+	return w
+}
+
+// send submits any command.
+func (h *testNode) send(c machine.Command) *write {
+	w := &write{outcome: outcome{t: h.g.t, name: "a command"}, payload: machine.AppendCommand(nil, &c)}
 	h.r.Write(w.payload, w)
 	return w
 }

@@ -80,11 +80,9 @@ func TestReportsCountOnceAndForTheirPoint(t *testing.T) {
 
 // Goal: REP-7, a corrupt replica only stops itself. Method: flip a bit in one of three engines.
 func TestOneCorruptReplicaStopsAlone(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	l.put("k", "v")
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	g.heartbeat(1)
 	h := g.nodes[2]
 	key := append(binary.BigEndian.AppendUint64(nil, uint64(partition)), 1)
@@ -99,8 +97,7 @@ func TestOneCorruptReplicaStopsAlone(t *testing.T) {
 	h.turn()
 	for i := 0; i < HashEvery+50 && h.failure == nil; i++ {
 		l.put("k", fmt.Sprint(i))
-		l.turn()
-		g.settle()
+		l.finishTurn()
 	}
 	require.NoError(t, g.nodes[0].failure)
 	require.NoError(t, g.nodes[1].failure)

@@ -12,8 +12,7 @@ import (
 
 // Goal: REP-1. Method: two followers commit an entry before the leader's own disk has it.
 func TestEntryIsAppliedOnlyWhenDurableHere(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	before, _ := l.r.Applied()
 	w := l.put("k", "v")
 	l.turn()
@@ -31,8 +30,7 @@ func TestEntryIsAppliedOnlyWhenDurableHere(t *testing.T) {
 
 // Goal: REP-2. Method: many writes and turns; there is one apply job at a time.
 func TestEntriesAreAppliedOnceAndInOrder(t *testing.T) {
-	g := newGroup(t, 1, func(c *Config) { c.MaxApplyBytes = 1 })
-	l := g.elect(1)
+	_, l := settled(t, 1, func(c *Config) { c.MaxApplyBytes = 1 })
 	var all []*write
 	for i := range 20 {
 		all = append(all, l.put("k", fmt.Sprint(i)))
@@ -56,8 +54,7 @@ func TestEntriesAreAppliedOnceAndInOrder(t *testing.T) {
 
 // Goal: REP-3. Method: complete a write with its entry, another leader's, and a later one.
 func TestWriteIsCompletedOnlyByItsOwnEntry(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	l := g.elect(1)
+	_, l := settled(t, 1, nil)
 	waiting := func(index, term uint64) *write {
 		w := &write{outcome: outcome{t: t, name: "w"}}
 		l.r.appended.push(appendedWrite{index: index, term: term, writer: w})
@@ -82,8 +79,7 @@ func TestWriteIsCompletedOnlyByItsOwnEntry(t *testing.T) {
 // another one.
 func TestAppendedWriteOfADeposedLeaderEndsAsUnknown(t *testing.T) {
 	for _, survives := range []bool{true, false} {
-		g := newGroup(t, 3, nil)
-		l := g.elect(1)
+		g, l := settled(t, 3, nil)
 		w := l.put("k", "v")
 		if survives {
 			l.turn()
@@ -98,8 +94,7 @@ func TestAppendedWriteOfADeposedLeaderEndsAsUnknown(t *testing.T) {
 		g.exchange(2, 3)
 		next := g.elect(2)
 		other := next.put("other", "v")
-		next.turn()
-		g.settle()
+		next.finishTurn()
 		require.NotNil(t, other.res)
 		require.Zero(t, w.ends)
 		late := l.put("late", "v") // it still believes that it is the leader
@@ -113,16 +108,14 @@ func TestAppendedWriteOfADeposedLeaderEndsAsUnknown(t *testing.T) {
 		require.Equal(t, NotLeader, rejected.drop, "rejected immediately, with a definite outcome")
 		g.requireConverged()
 		got := l.get("k", true)
-		l.turn()
-		g.settle()
+		l.finishTurn()
 		require.Equal(t, survives, got.value.Found)
 	}
 }
 
 // Goal: REP-5, a granted read waits for the state machine. Method: delay the apply job of a write.
 func TestGrantedReadWaitsForItsIndex(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	w := l.put("k", "v")
 	l.turn()
 	g.exchange()
@@ -145,8 +138,7 @@ func TestGrantedReadWaitsForItsIndex(t *testing.T) {
 
 // Goal: REP-5, a read waits for the leader's own disk. Method: the followers commit before that.
 func TestReadGrantedBeyondTheOwnDiskWaits(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	w := l.put("k", "v")
 	l.turn()
 	g.exchange(2, 3)
@@ -167,19 +159,16 @@ func TestReadGrantedBeyondTheOwnDiskWaits(t *testing.T) {
 
 // Goal: REP-5, an isolated leader only serves stale reads. Method: another one takes a write.
 func TestDeposedLeaderServesNoRead(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	g.isolated[1] = true
 	rd, stale := l.get("k", false), l.get("k", true)
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	require.Zero(t, rd.ends)
 	require.Equal(t, 1, stale.ends)
 	require.False(t, stale.value.Found)
 	next := g.elect(2)
 	w := next.put("k", "v")
-	next.turn()
-	g.settle()
+	next.finishTurn()
 	require.NotNil(t, w.res)
 	late := l.get("k", false)
 	l.turn()
@@ -192,8 +181,7 @@ func TestDeposedLeaderServesNoRead(t *testing.T) {
 
 // Goal: reads of one turn share a grant. Method: count the requests to the core.
 func TestReadsOfATurnShareOneGrant(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	var all []*read
 	for i := range 9 {
 		all = append(all, l.get("k", false))
@@ -221,8 +209,7 @@ func (h *testNode) fill(index uint64) {
 		for range index - applied {
 			h.put("k", "v")
 		}
-		h.turn()
-		h.g.settle()
+		h.finishTurn()
 	}
 }
 

@@ -19,8 +19,7 @@ func (h *testNode) receive(from raft.ReplicaID, kind raft.MessageType, term, com
 // Goal: Lag counts from the leader's last message whose commit index is applied. Method: messages
 // of others, of older terms, and with lower commit indexes.
 func TestLagCountsFromTheLastMessageWhoseCommitIsApplied(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	l.fill(5)
 	g.heartbeat(1)
 	f := g.nodes[1]
@@ -42,17 +41,14 @@ func TestLagCountsFromTheLastMessageWhoseCommitIsApplied(t *testing.T) {
 // Goal: a restarted replica with old data has an unknown lag. Method: restart a follower after a
 // day.
 func TestLagIsUnknownAfterARestart(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	l.put("k", "old")
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	g.heartbeat(1)
 	h := g.nodes[2]
 	g.isolated[3] = true
 	l.put("k", "new")
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	g.now = g.now.Add(24 * time.Hour)
 	require.Equal(t, 24*time.Hour, h.r.Lag(g.now))
 	require.NoError(t, h.start())
@@ -69,8 +65,7 @@ func TestLagIsUnknownAfterARestart(t *testing.T) {
 // Goal: a delayed message of an earlier leadership does not count. Method: the same node leads
 // again.
 func TestLagIgnoresTheLeadersEarlierTerms(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	l.fill(5)
 	g.heartbeat(1)
 	first, commit := l.r.Raft().Term(), l.r.Raft().Commit()
@@ -91,8 +86,7 @@ func TestLagIgnoresTheLeadersEarlierTerms(t *testing.T) {
 
 // Goal: Lag includes the state machine's backlog. Method: writes for 0.8 s without an apply job.
 func TestLagCountsTheBacklogOfTheStateMachine(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	g.heartbeat(1)
 	h := g.nodes[1]
 	require.Zero(t, h.r.Lag(g.now))
@@ -102,8 +96,7 @@ func TestLagCountsTheBacklogOfTheStateMachine(t *testing.T) {
 		g.exchange()
 		for range 4 {
 			g.now = g.now.Add(10 * time.Millisecond)
-			l.r.Tick(g.now)
-			l.turn()
+			l.tick()
 			g.exchange()
 		}
 	}

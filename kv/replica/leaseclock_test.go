@@ -22,16 +22,9 @@ func newExpiringGroup(t *testing.T, n int, tune func(*Config)) *testNode {
 	return h
 }
 
-func (h *testNode) finishTurn() {
-	h.turn()
-	h.g.settle()
-}
-
 // submit submits operations, without a turn.
 func (h *testNode) submit(ops ...kvop.Op) *write {
-	w := &write{outcome: outcome{t: h.g.t, name: "operations"}, payload: machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdApply, Time: 1, Ops: ops})}
-	h.r.Write(w.payload, w)
-	return w
+	return h.send(machine.Command{Kind: machine.CmdApply, Time: 1, Ops: ops})
 }
 
 // pass lets time pass. The replica only gets the ticks that it asks for.

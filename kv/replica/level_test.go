@@ -16,8 +16,7 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 		g, first := settled(t, 3, nil)
 		g.isolated[1] = true
 		first.r.Levels().RaiseForMembers(feature.MaxLevel, 7)
-		first.turn()
-		g.settle()
+		first.finishTurn()
 
 		second := g.elect(2)
 		g.isolated[1] = false
@@ -41,8 +40,7 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 
 		// A new request, which covers the new member, is carried out.
 		first.r.Levels().RaiseForMembers(feature.MaxLevel, 7)
-		first.turn()
-		g.settle()
+		first.finishTurn()
 		level, _ = first.r.Level()
 		require.EqualValues(t, feature.MaxLevel, level)
 	}

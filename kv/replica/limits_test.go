@@ -15,14 +15,12 @@ import (
 // Goal: entries that left memory are read back in order, each once. Method: a cache of one byte,
 // also after a restart with an empty engine.
 func TestEntriesAreReadBackFromTheLog(t *testing.T) {
-	g := newGroup(t, 3, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
-	l := g.elect(1)
+	g, l := settled(t, 3, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 	for range 10 {
 		for range 10 {
 			l.put("k", "some value")
 		}
-		l.turn()
-		g.settle()
+		l.finishTurn()
 	}
 	g.heartbeat(1)
 	g.requireConverged()
@@ -43,20 +41,17 @@ func TestEntriesAreReadBackFromTheLog(t *testing.T) {
 	require.Greater(t, h.reads, 1, "in several jobs")
 	require.Less(t, h.reads, 20, "and many entries at a time")
 	got := h.get("k", true)
-	h.turn()
-	g.settle()
+	h.finishTurn()
 	require.Equal(t, "some value", string(got.value.Value))
 }
 
 // fallenBehind returns a group with a cache of one byte whose third replica missed many writes.
 func fallenBehind(t *testing.T, writes int) (*group, *testNode) {
-	g := newGroup(t, 3, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
-	l := g.elect(1)
+	g, l := settled(t, 3, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 	g.isolated[3] = true
 	for range writes {
 		l.put("k", "some value")
-		l.turn()
-		g.settle()
+		l.finishTurn()
 	}
 	g.isolated[3] = false
 	return g, l
@@ -75,8 +70,7 @@ func TestFollowerFarBehindIsFedFromTheLog(t *testing.T) {
 // Goal: a log that cannot be read stops the node and ends all requests. Method: a failing log.
 func TestUnreadableLogStopsTheNode(t *testing.T) {
 	for _, err := range []error{errors.New("bad sector"), wal.ErrNoEntries, nil} {
-		g := newGroup(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
-		l := g.elect(1)
+		_, l := settled(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 		w := l.put("k", "v")
 		l.turn()
 		l.persist()
@@ -137,8 +131,7 @@ func TestEntriesReadInAnEarlierLeadershipAreIgnored(t *testing.T) {
 // Goal: a failing engine stops the node; reads are dropped, writes unknown. Method: close it under
 // a job.
 func TestFailedApplyStopsTheNode(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	l := g.elect(1)
+	_, l := settled(t, 1, nil)
 	w := l.put("k", "v")
 	l.turn()
 	rd := l.get("k", true)
@@ -155,8 +148,7 @@ func TestFailedApplyStopsTheNode(t *testing.T) {
 
 // Goal: Stop ends every request once, with its true outcome. Method: requests in every stage.
 func TestStopEndsEverything(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	atWork, inMachine := l.put("a", "v"), l.get("a", true)
 	l.turn()
 	g.exchange()
@@ -208,8 +200,7 @@ func TestRequestsBeyondTheBoundsAreOverloaded(t *testing.T) {
 	for range 3 {
 		reads := []*read{l.get("k", false), l.get("k", true), l.get("k", false), l.get("k", false), l.get("k", true)}
 		require.Equal(t, []Drop{Overloaded, Overloaded}, []Drop{reads[3].drop, reads[4].drop})
-		l.turn()
-		g.settle()
+		l.finishTurn()
 		for _, rd := range reads[:3] {
 			require.NotZero(t, rd.ranAt)
 		}
@@ -226,8 +217,7 @@ func TestRequestsBeyondTheBoundsAreOverloaded(t *testing.T) {
 
 // Goal: New rejects invalid arguments with the reason. Method: one of each.
 func TestNewRejectsInvalidArguments(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	l := g.elect(1)
+	g, l := settled(t, 1, nil)
 	l.fill(5)
 	l.entries = l.entries[:3]
 	require.ErrorContains(t, l.start(), "the storage engine holds the state at entry 5, but the log ends at 3")
@@ -241,8 +231,7 @@ func TestNewRejectsInvalidArguments(t *testing.T) {
 
 // Goal: REP-8, committed writes count until they are applied. Method: commit without applying.
 func TestWritesWaitingForAHangingStateMachineAreBounded(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	var accepted []*write
 	value, rejected := string(make([]byte, 100<<10)), 0
 	for range 50 {
@@ -265,16 +254,14 @@ func TestWritesWaitingForAHangingStateMachineAreBounded(t *testing.T) {
 	}
 	require.Zero(t, l.r.writes.pendingBytes)
 	again := l.put("k", value)
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	require.NotNil(t, again.res)
 }
 
 // Goal: REP-8, the writes of one turn are bounded, but one always fits. Method: many, and a large
 // one.
 func TestWritesOfOneTurnAreBounded(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	rejected := 0
 	for range 50 {
 		if l.put("k", string(make([]byte, 100<<10))).drop == Overloaded {
@@ -287,21 +274,17 @@ func TestWritesOfOneTurnAreBounded(t *testing.T) {
 	g.settle()
 	large := l.put("k", string(make([]byte, 3<<20)))
 	require.Equal(t, Overloaded, l.put("k", "v").drop)
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	require.Equal(t, 1, large.ends)
 	require.Zero(t, l.r.writes.pendingBytes)
 }
 
 // Goal: Sessions and Group return the right values. Method: open a session.
 func TestSessionsAreCounted(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	_, l := settled(t, 3, nil)
 	require.Zero(t, l.r.Sessions())
-	w := &write{outcome: outcome{t: t}}
-	l.r.Write(machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdOpenSession, Time: 1}), w)
-	l.turn()
-	g.settle()
+	w := l.send(machine.Command{Kind: machine.CmdOpenSession, Time: 1})
+	l.finishTurn()
 	require.Equal(t, 1, l.r.Sessions())
 	require.NotNil(t, w.res)
 	require.Equal(t, partition, l.r.Group())

@@ -20,30 +20,18 @@ func (rd lockedGet) Read(m *machine.Machine) int {
 	return rd.read.Read(m)
 }
 
-// send submits any command.
-func (h *testNode) send(c machine.Command) *write {
-	w := &write{outcome: outcome{t: h.g.t, name: "a command"}, payload: machine.AppendCommand(nil, &c)}
-	h.r.Write(w.payload, w)
-	return w
-}
-
 // Goal: REP-21, writes and reads that a key lock blocks take effect when the transaction has ended,
 // and a deposed leader ends such writes without effect. Method: one prepared transaction that
 // commits, and one that stays prepared.
 func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
-	g := newGroup(t, 3, nil)
-	l := g.elect(1)
+	g, l := settled(t, 3, nil)
 	l.send(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelTxn, Session: 5})
-	settle := func() {
-		l.turn()
-		g.settle()
-	}
 	prepare := func(seq uint64) *write {
 		w := l.send(machine.Command{
 			Kind: machine.CmdPrepare, Session: 1, Seq: seq, Txn: &machine.TxnPart{Coordinator: 9, Attempt: machine.Attempt{Term: 1, Count: seq}},
 			Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("prepared")}},
 		})
-		settle()
+		l.finishTurn()
 		require.Equal(t, machine.StatusOK, w.res.Status)
 		return w
 	}
@@ -51,17 +39,17 @@ func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 	later := l.put("k", "later")
 	rd := lockedGet{l.reader("k")}
 	l.r.Read(rd)
-	settle()
+	l.finishTurn()
 	require.Zero(t, later.ends+rd.ends)
 	l.send(machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: p.res.Index}})
-	settle()
+	l.finishTurn()
 	require.Equal(t, machine.StatusOK, later.res.Status)
 	require.Equal(t, 1, rd.ends)
 	require.NotEmpty(t, rd.value.Value)
 
 	prepare(2)
 	never := l.put("k", "never")
-	settle()
+	l.finishTurn()
 	require.Zero(t, never.ends)
 	g.elect(2)
 	require.Equal(t, NotLeader, never.drop)

@@ -37,12 +37,6 @@ func (h *testNode) member(node uint64) confchange.Member {
 	return m
 }
 
-// settled returns a group whose leader has committed an entry of its term.
-func settled(t *testing.T, n int, tune func(*Config)) (*group, *testNode) {
-	g := newGroup(t, n, tune)
-	return g, g.elect(1)
-}
-
 // Goal: REP-14, a change takes one step, and repeating it does nothing. Method: request each kind
 // twice.
 func TestChangesAreIdempotent(t *testing.T) {
@@ -219,8 +213,7 @@ func TestMissingAddressesAreFilledIn(t *testing.T) {
 	known := map[env.NodeID]string{1: "one", 2: "two"}
 	for range 3 {
 		l.r.Membership().SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
-		l.turn()
-		g.settle()
+		l.finishTurn()
 		g.pass(l, 50*time.Millisecond)
 	}
 	require.Equal(t, []string{"one", "two", ""}, []string{l.member(1).Info, l.member(2).Info, l.member(3).Info})

@@ -29,6 +29,13 @@ func (g *group) withholdAppends() {
 	g.messages = slices.DeleteFunc(g.messages, func(m raft.Message) bool { return m.To == 3 && m.Type == raft.MsgAppend })
 }
 
+// deliverWithoutAppends delivers messages until none is left, except the appends to follower 3.
+func (g *group) deliverWithoutAppends() {
+	for g.withholdAppends(); len(g.messages) > 0; g.withholdAppends() {
+		g.deliver(0)
+	}
+}
+
 // Goal: a follower that lacks committed entries reports its lag. Method: heartbeats without
 // appends.
 func TestLagCountsWhatTheLogLacks(t *testing.T) {
@@ -36,18 +43,12 @@ func TestLagCountsWhatTheLogLacks(t *testing.T) {
 	began := g.now
 	for range 40 {
 		g.now = g.now.Add(50 * time.Millisecond)
-		l.r.Tick(g.now)
-		l.turn()
+		l.tick()
 		g.withholdAppends()
 		for _, h := range g.nodes {
 			h.persist()
 		}
-		for len(g.messages) > 0 {
-			g.withholdAppends()
-			if len(g.messages) > 0 {
-				g.deliver(0)
-			}
-		}
+		g.deliverWithoutAppends()
 	}
 	require.Equal(t, l.id, f.r.Raft().Leader())
 	require.GreaterOrEqual(t, f.r.Lag(g.now), g.now.Sub(began))
@@ -59,20 +60,14 @@ func TestGrantedReadsOfAFollowerEnd(t *testing.T) {
 	rd := f.reader("k")
 	f.r.ReadHere(rd)
 	f.turn()
-	for len(g.messages) > 0 {
-		g.withholdAppends()
-		if len(g.messages) > 0 {
-			g.deliver(0)
-		}
-	}
+	g.deliverWithoutAppends()
 	require.Equal(t, 1, f.r.reads.granted.len())
 	g.isolated[3] = true
 	until := f.r.grantDeadline()
 	for f.r.grantDeadline() <= until {
 		require.LessOrEqual(t, f.r.Deadline(), until)
 		g.now = max(g.now, f.r.Deadline())
-		f.r.Tick(g.now)
-		f.turn()
+		f.tick()
 	}
 	require.Equal(t, until, g.now)
 	require.Zero(t, f.r.reads.waiting)
@@ -82,11 +77,9 @@ func TestGrantedReadsOfAFollowerEnd(t *testing.T) {
 
 // Goal: the size of the reads of one job is bounded, and all are served. Method: many large values.
 func TestReadsOfOneJobAreBounded(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	l := g.elect(1)
+	_, l := settled(t, 1, nil)
 	l.put("k", string(make([]byte, 1<<20)))
-	l.turn()
-	g.settle()
+	l.finishTurn()
 	var reads []*read
 	for i := range 10 {
 		reads = append(reads, l.get("k", i%2 == 0))

@@ -85,8 +85,7 @@ func (s *schedule) work(h *testNode) {
 		return
 	}
 	if len(h.jobs[lane]) > 0 {
-		job := h.jobs[lane][0]
-		h.jobs[lane] = h.jobs[lane][1:]
+		job := h.takeJob(lane)
 		job.Run()
 		s.running[h][lane] = job
 	}
@@ -117,8 +116,7 @@ func (s *schedule) heal() {
 		s.heartbeat(l.id)
 	}
 	last := l.put("last", "v")
-	l.turn()
-	s.settle()
+	l.finishTurn()
 	require.NotNil(s.t, last.res)
 	s.heartbeat(l.id)
 	s.requireConverged()

@@ -18,8 +18,7 @@ import (
 // laggingPastCompaction returns a group whose third replica was isolated until its next entry was
 // compacted.
 func laggingPastCompaction(t *testing.T) (*group, *testNode, *testNode) {
-	g := newGroup(t, 3, compacting(1000))
-	l := g.elect(1)
+	g, l := settled(t, 3, compacting(1000))
 	g.isolated[3] = true
 	g.fill(l, 5)
 	g.pass(l, 200*time.Millisecond)
@@ -36,8 +35,7 @@ func (g *group) pass(l *testNode, d time.Duration) {
 		g.now = g.now.Add(10 * time.Millisecond)
 		for _, h := range g.nodes {
 			if h.r.Deadline() <= g.now && (h == l || h.r.Raft().Role() != raft.Follower || h.r.receiver.deadline() <= g.now) {
-				h.r.Tick(g.now)
-				h.turn()
+				h.tick()
 			}
 		}
 		g.settle()
@@ -234,8 +232,7 @@ func TestExportOfALeadershipThatIsOverIsDropped(t *testing.T) {
 	g.until(l, "export", func() bool {
 		return len(l.r.sender.outgoing) > 0 && l.r.sender.outgoing[0].exportRequested && len(l.jobs[env.LaneApply]) > 0
 	})
-	job := l.jobs[env.LaneApply][0]
-	l.jobs[env.LaneApply] = l.jobs[env.LaneApply][1:]
+	job := l.takeJob(env.LaneApply)
 	job.Run()
 	l.r.Receive(g.now, raft.Message{Type: raft.MsgHeartbeat, Group: partition, From: 2, To: 1, Term: l.r.Raft().Term() + 1})
 	job.Done()
@@ -266,8 +263,7 @@ func TestSnapshotWithADamagedConfigurationIsRejected(t *testing.T) {
 func toInstall(t *testing.T) (*group, *testNode, *testNode, env.Job) {
 	g, l, h := laggingPastCompaction(t)
 	g.until(l, "install", func() bool { return h.r.job.install != nil && h.r.job.install.request.Kind == transfer.Install })
-	job := h.jobs[env.LaneApply][0]
-	h.jobs[env.LaneApply] = h.jobs[env.LaneApply][1:]
+	job := h.takeJob(env.LaneApply)
 	return g, l, h, job
 }
 
@@ -365,8 +361,7 @@ func TestInstallationUnderALeaderIsNoFailure(t *testing.T) {
 				break
 			}
 			g.now = max(g.now, h.r.Deadline())
-			h.r.Tick(g.now)
-			h.turn()
+			h.tick()
 			h.persist()
 			for _, m := range []raft.MessageType{raft.MsgPreVoteResp, raft.MsgVoteResp} {
 				h.r.Receive(g.now, raft.Message{Type: m, Group: partition, From: 2, To: 3, Term: h.r.Raft().Term(), Round: 1})
@@ -388,7 +383,7 @@ func TestInstallationUnderALeaderIsNoFailure(t *testing.T) {
 
 // Goal: a stale snapshot leaves nothing behind. Method: apply past it while its installation waits.
 func TestStaleInstallationLeavesNothing(t *testing.T) {
-	g, l, h, job := toInstall(t)
+	_, _, h, job := toInstall(t)
 	in := h.r.job.install
 	in.request.Mark.Index = h.r.applied
 	job.Run()
@@ -402,7 +397,6 @@ func TestStaleInstallationLeavesNothing(t *testing.T) {
 	require.NoError(t, err)
 	n, _, _ := s.Next()
 	require.Zero(t, n)
-	_, _ = g, l
 }
 
 // Goal (mutant SNAP-15): a state machine or a log that lost durable data is damaged. Method: all
@@ -418,8 +412,7 @@ func TestContradictionsAreDamage(t *testing.T) {
 			h.state.Term = 99
 		},
 	} {
-		g := newGroup(t, 1, compacting(1000))
-		l := g.elect(1)
+		g, l := settled(t, 1, compacting(1000))
 		g.fill(l, 50)
 		require.Positive(t, l.mark.Index)
 		require.NoError(t, l.engine.Flush())

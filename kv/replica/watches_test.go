@@ -47,14 +47,12 @@ func (h *testNode) watch(after uint64, keys ...string) *recordingWatcher {
 // Goal: REP-19, a watch that lags a little gets its changes immediately, without a catch-up job,
 // and no other watch gets a change twice.
 func TestRenewedWatchesCatchUpFromMemory(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	h := g.elect(1)
+	_, h := settled(t, 1, nil)
 	first, live := h.r.applied, &recordingWatcher{}
 	h.r.Watches().Add(&watch.Watch{Keys: [][]byte{[]byte("k")}, After: first, Until: env.Never - 1, Credit: 1000, Watcher: live})
 	put := func(value string) {
 		h.put("k", value)
-		h.turn()
-		g.settle()
+		h.finishTurn()
 	}
 	put("1")
 	put("2")
@@ -68,8 +66,7 @@ func TestRenewedWatchesCatchUpFromMemory(t *testing.T) {
 // Goal: every watch has a change by the time the writer has its response, however many watches were
 // notified just before. Method: no time passes.
 func TestChangesAreDeliveredAtOnce(t *testing.T) {
-	g := newGroup(t, 1, nil)
-	h := g.elect(1)
+	_, h := settled(t, 1, nil)
 	watchers := make([]recordingWatcher, 100)
 	for i := range watchers {
 		h.r.Watches().Add(&watch.Watch{Keys: [][]byte{[]byte("k")}, After: h.r.applied, Until: env.Never - 1, Credit: 1000, Watcher: &watchers[i]})
@@ -77,8 +74,7 @@ func TestChangesAreDeliveredAtOnce(t *testing.T) {
 	var want []string
 	for _, value := range []string{"1", "2", "3"} {
 		w := h.put("k", value)
-		h.turn()
-		g.settle()
+		h.finishTurn()
 		require.NotNil(t, w.res)
 		want = append(want, value)
 		for i := range watchers {
@@ -90,14 +86,12 @@ func TestChangesAreDeliveredAtOnce(t *testing.T) {
 // Goal: REP-19, a watch that lags far does not delay a watch that lags a little.
 func TestWatchesFarBehindDelayNoOthers(t *testing.T) {
 	const size = watchReadBytes / 2
-	g := newGroup(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = size * 3 / 2 })
-	h := g.elect(1)
+	_, h := settled(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = size * 3 / 2 })
 	h.watch(h.r.applied, "other")
 	first := h.r.applied
 	for range 9 {
 		h.put("k", string(make([]byte, size)))
-		h.turn()
-		g.settle()
+		h.finishTurn()
 	}
 	far := h.watch(first, "none")
 	near := h.watch(h.r.applied-1, "k")
@@ -111,13 +105,11 @@ func TestWatchesFarBehindDelayNoOthers(t *testing.T) {
 // Goal: REP-19, a watch that waits for a catch-up job learns if the replica has meanwhile forgotten
 // what the entries changed.
 func TestWatchesLearnWhatWasForgotten(t *testing.T) {
-	g := newGroup(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
-	h := g.elect(1)
+	_, h := settled(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 	first := h.r.applied
 	h.watch(first, "other")
 	h.put("k", "1")
-	h.turn()
-	g.settle()
+	h.finishTurn()
 	one, two := h.watch(first, "k"), h.watch(first, "k") // the second one waits for the first read
 	h.r.watches.ForgetThrough(h.r.applied)
 	require.True(t, h.run(env.LaneFetch))
