@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
-	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -25,8 +24,7 @@ func (r *rig) cutOffAfter(limit time.Duration, meanwhile ...func()) (passed time
 }
 
 func (r *rig) hearLeader() {
-	r.n.Receive(3, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: TheGroup, From: 3, To: 1, Term: 2}))
-	r.settle()
+	r.hear(3, raft.Message{Type: raft.MsgHeartbeat, Group: TheGroup, From: 3, To: 1, Term: 2})
 }
 
 // Goal: NODE-31, a node waits longer for a cluster that is starting than for a leader that it has
@@ -61,9 +59,7 @@ func TestShardedNodesAreInTouch(t *testing.T) {
 	first := formed(t, 2)
 	require.Equal(t, time.Minute, first.cutOffAfter(time.Minute))
 
-	r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
-	r.cfg.ID, r.cfg.Start, r.cfg.Join = 3, StartAsIs, true
-	require.NoError(t, r.start())
+	r := first.newJoiner()
 	r.turn()
 	respond := func(resp envelope.ReportResponse) func() {
 		return func() { r.n.Receive(1, envelope.AppendReportResponse(nil, &resp)) }

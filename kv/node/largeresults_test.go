@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -82,17 +83,12 @@ func TestAReadWaitsForTheRestOfItsApplyJob(t *testing.T) {
 // Goal: a sequence number that is reused for a request with another number of operations is
 // rejected, whatever the first request's result was.
 func TestAReusedSequenceNumberIsRejected(t *testing.T) {
-	r := leveled(t)
-	respond := func(req *kvpb.Request) *kvpb.Response {
-		c := r.call(req)
-		r.settle()
-		return c.responses[0]
-	}
-	session := respond(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION}).Session
+	r := leaderAt(t, feature.MaxLevel)
+	session := r.do(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION}).Session
 	numbered := func(seq uint64, ops ...*kvpb.Op) *kvpb.Response {
 		req := writing(ops...)
 		req.Session, req.Seq = session, seq
-		return respond(req)
+		return r.do(req)
 	}
 	put := op(kvpb.OpKind_PUT, "a", "1")
 	fails := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: []byte("b"), Cond: kvpb.Condition_VERSION_IS, CondVersion: 1}

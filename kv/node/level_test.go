@@ -12,10 +12,7 @@ import (
 
 // Goal: an unsharded cluster with a feature level only admits nodes that are ready for it.
 func TestOnlyReadyNodesAreAdded(t *testing.T) {
-	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = feature.MaxLevel
-	require.NoError(t, r.start())
-	r.lead()
+	r := leaderAt(t, feature.MaxLevel)
 	r.settle()
 	require.EqualValues(t, feature.MaxLevel, r.n.Status().Level)
 

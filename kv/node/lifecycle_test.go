@@ -41,11 +41,10 @@ func (r *rig) appendTo(generation uint32, store uint64, commit uint64) {
 		{Kind: confchange.AddLearner, Member: confchange.Member{ID: uint64(id), Learner: true, Store: store}},
 	})
 	require.NoError(r.t, err)
-	r.n.Receive(2, r.message(raft.Message{
+	r.hear(2, raft.Message{
 		Type: raft.MsgAppend, Group: TheGroup, From: 2, To: id, Term: 2, Join: store, Commit: commit,
 		Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryConfig, Data: config.Append(nil)}},
-	}))
-	r.settle()
+	})
 }
 
 // Goal: NODE-5 (mutants MEMB-14, DISK-15), only a leader's message to a learner for this store
@@ -61,8 +60,7 @@ func TestReplicaIsCreatedOnlyByAMessageForThisStore(t *testing.T) {
 		r.join(1, 54, 2)
 		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, From: 2, To: raft.MakeReplicaID(1, 1), Term: 2, Join: 55}))
 		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 2, From: 2, To: raft.MakeReplicaID(1, 1), Term: 2, Join: 55}))
-		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: raft.MakeReplicaID(4, 1), Term: 2, Join: 55}))
-		r.settle()
+		r.hear(2, raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: raft.MakeReplicaID(4, 1), Term: 2, Join: 55})
 		require.Nil(t, r.n.Replica(0))
 		r.join(3, 55, 2)
 		require.Nil(t, r.n.Replica(0), "its first record is not durable yet")
@@ -161,9 +159,7 @@ func TestNodeAsksToRejoinUntilItsMembershipIsCommitted(t *testing.T) {
 	require.Zero(t, r.rejoins(), "not twice in a second")
 	require.LessOrEqual(t, r.armed, r.now.Add(time.Second))
 	again := func() int {
-		r.now = r.now.Add(time.Second)
-		r.n.Tick()
-		r.settle()
+		r.tickAfter(time.Second)
 		return r.rejoins()
 	}
 	require.Equal(t, 2, again())
@@ -246,9 +242,7 @@ func TestTransferOfLeadership(t *testing.T) {
 		others = append(others, ask(2))
 	}
 	require.Equal(t, kvpb.Code_OVERLOADED, (*ask(2))[0].Code, "pending transfers are limited")
-	r.now = r.now.Add(control.TransferTimeouts * r.cfg.ElectionTimeout)
-	r.n.Tick()
-	r.settle()
+	r.tickAfter(control.TransferTimeouts * r.cfg.ElectionTimeout)
 	require.Len(t, *slow, 1)
 	require.Equal(t, kvpb.Code_UNAVAILABLE, (*slow)[0].Code)
 	r.settle()

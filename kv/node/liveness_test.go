@@ -14,8 +14,7 @@ import (
 
 // quiescentRig is the leader of a quiescent group with three members.
 func quiescentRig(t *testing.T) *rig {
-	r := &rig{t: t}
-	*r = *newRig(t, 3)
+	r := newRig(t, 3)
 	r.cfg.Sharding.QuiesceAfter = 300 * time.Millisecond
 	require.NoError(t, r.start())
 	r.lead()
@@ -106,16 +105,14 @@ func TestRequestsToAQuiescentGroupMakeNoFollowerSilent(t *testing.T) {
 // followerRig is a quiescent follower of node 2. hear delivers a message and returns what the node
 // sends.
 func followerRig(t *testing.T) (r *rig, hear func(env.NodeID, raft.Message) []packet) {
-	r = &rig{t: t}
-	*r = *newRig(t, 3)
+	r = newRig(t, 3)
 	r.cfg.Sharding.QuiesceAfter = 300 * time.Millisecond
 	require.NoError(t, r.start())
 	r.turn()
 	hear = func(id env.NodeID, m raft.Message) []packet {
 		r.sent = nil
 		m.Group, m.From, m.To = r.n.Replica(0).Group(), raft.MakeReplicaID(uint64(id), 0), r.n.Replica(0).ID()
-		r.n.Receive(id, r.message(m))
-		r.settle()
+		r.hear(id, m)
 		return r.sent
 	}
 	last := r.n.Replica(0).Raft().LastIndex() + 1

@@ -12,10 +12,7 @@ import (
 
 // Goal: a node does not propose a TTL that older replicas would reject, and says what to do.
 func TestLongTTLsAreRejectedBelowTheirFeatureLevel(t *testing.T) {
-	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = feature.LevelExpiry
-	require.NoError(t, r.start())
-	r.lead()
+	r := leaderAt(t, feature.LevelExpiry)
 	for _, kind := range []kvpb.OpKind{kvpb.OpKind_LEASED_PUT, kvpb.OpKind_EXPIRE} {
 		c := r.call(writing(&kvpb.Op{Kind: kind, Key: []byte("k"), TtlMs: uint64(kvop.MaxPortableTTL.Milliseconds()) + 1}))
 		require.Equal(t, kvpb.Code_INVALID, c.code())

@@ -142,15 +142,11 @@ func TestFailedReadStopsTheNode(t *testing.T) {
 // configurations.
 func TestNewRejectsALostLog(t *testing.T) {
 	r := newRig(t, 1).lead()
-	c := r.call(putting("k", "v"))
-	r.settle()
-	require.Equal(t, kvpb.Code_OK, c.code())
+	r.expect(kvpb.Code_OK, putting("k", "v"))
 	require.NoError(t, r.log.Close())
 	require.NoError(t, r.start())
 	r.lead()
-	got := r.call(reading("k"))
-	r.settle()
-	require.Equal(t, "v", string(got.responses[0].Results[0].Value))
+	require.Equal(t, "v", string(r.do(reading("k")).Results[0].Value))
 	require.NoError(t, r.log.Close())
 	require.NoError(t, r.engine.Flush())
 	require.NoError(t, r.disk.RemoveAll("log"))

@@ -15,15 +15,6 @@ func incrementing(key string, delta int64) *kvpb.Request {
 	return writing(&kvpb.Op{Kind: kvpb.OpKind_INCREMENT, Key: []byte(key), Delta: delta})
 }
 
-// leveled is a node that leads a cluster of one node, with all features.
-func leveled(t *testing.T) *rig {
-	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = feature.MaxLevel
-	require.NoError(t, r.start())
-	r.lead()
-	return r
-}
-
 // Goal: increments need their feature level, return the sum, and report a value that is not
 // an integer.
 func TestIncrementReturnsTheSum(t *testing.T) {
@@ -32,21 +23,15 @@ func TestIncrementReturnsTheSum(t *testing.T) {
 	require.Contains(t, rejected.responses[0].Message, "an increment needs feature level 4, and the cluster has 1: run `holdfast cluster upgrade`")
 	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, rejected.responses[0].Reason)
 
-	r := leveled(t)
-	respond := func(req *kvpb.Request) *kvpb.Response {
-		c := r.call(req)
-		r.settle()
-		require.Len(t, c.responses, 1)
-		return c.responses[0]
-	}
-	require.Equal(t, "5", string(respond(incrementing("n", 5)).Results[0].Value))
-	require.Equal(t, "2", string(respond(incrementing("n", -3)).Results[0].Value))
-	respond(putting("n", "many"))
-	resp := respond(incrementing("n", 1))
+	r := leaderAt(t, feature.MaxLevel)
+	require.Equal(t, "5", string(r.do(incrementing("n", 5)).Results[0].Value))
+	require.Equal(t, "2", string(r.do(incrementing("n", -3)).Results[0].Value))
+	r.do(putting("n", "many"))
+	resp := r.do(incrementing("n", 1))
 	require.Equal(t, kvpb.Code_CONDITION_FAILED, resp.Code)
 	require.Equal(t, `the value of key "n" is not a decimal integer: "many"`, resp.Message)
-	respond(putting("n", "9223372036854775807"))
-	require.Equal(t, `incrementing key "n", whose value is 9223372036854775807, would overflow 64 bits`, respond(incrementing("n", 1)).Message)
+	r.do(putting("n", "9223372036854775807"))
+	require.Equal(t, `incrementing key "n", whose value is 9223372036854775807, would overflow 64 bits`, r.do(incrementing("n", 1)).Message)
 }
 
 // Goal: keys that expire need their feature level, the node explains an invalid lease, and a lease
@@ -61,44 +46,31 @@ func TestKeysExpireWithTheirLease(t *testing.T) {
 	rejected := newRig(t, 1).lead().call(leased(put, 0, 1000))
 	require.Contains(t, rejected.responses[0].Message, "a TTL or lease needs feature level 4")
 
-	r := leveled(t)
-	respond := func(code kvpb.Code, req *kvpb.Request) string {
-		t.Helper()
-		c := r.call(req)
-		r.settle()
-		require.Equal(t, code, c.code(), "%v", c.responses)
-		return c.responses[0].Message
-	}
-	require.Contains(t, respond(kvpb.Code_INVALID, leased(put, 0, 0)), "got 0")
-	require.Contains(t, respond(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "the TTL must be between 1 and")
-	require.Contains(t, respond(kvpb.Code_INVALID, leased(put, id, 5)), "uses an existing lease")
-	require.Contains(t, respond(kvpb.Code_INVALID, leased(keep, 7, 0)), "highest bit")
-	require.Equal(t, "the lease has expired or was revoked", respond(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
+	r := leaderAt(t, feature.MaxLevel)
+	require.Contains(t, r.expect(kvpb.Code_INVALID, leased(put, 0, 0)).Message, "got 0")
+	require.Contains(t, r.expect(kvpb.Code_INVALID, leased(begin, id, 1<<62)).Message, "the TTL must be between 1 and")
+	require.Contains(t, r.expect(kvpb.Code_INVALID, leased(put, id, 5)).Message, "uses an existing lease")
+	require.Contains(t, r.expect(kvpb.Code_INVALID, leased(keep, 7, 0)).Message, "highest bit")
+	require.Equal(t, "the lease has expired or was revoked", r.expect(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)).Message)
 	conditional := leased(put, id, 0)
 	conditional.Ops[0].Cond = kvpb.Condition_ABSENT
-	require.Equal(t, "the lease has expired or was revoked", respond(kvpb.Code_CONDITION_FAILED, conditional))
-	respond(kvpb.Code_OK, leased(begin, id, 2000))
-	respond(kvpb.Code_OK, leased(put, id, 0))
-	require.Empty(t, respond(kvpb.Code_CONDITION_FAILED, conditional), "the condition is the reason")
+	require.Equal(t, "the lease has expired or was revoked", r.expect(kvpb.Code_CONDITION_FAILED, conditional).Message)
+	r.expect(kvpb.Code_OK, leased(begin, id, 2000))
+	r.expect(kvpb.Code_OK, leased(put, id, 0))
+	require.Empty(t, r.expect(kvpb.Code_CONDITION_FAILED, conditional).Message, "the condition is the reason")
 	pass := func(d time.Duration) {
 		for until := r.now.Add(d); r.now < until; {
-			r.now = r.now.Add(100 * time.Millisecond)
-			r.n.Tick()
-			r.settle()
+			r.tickAfter(100 * time.Millisecond)
 		}
 	}
-	there := func() bool {
-		c := r.call(reading("k"))
-		r.settle()
-		return c.responses[0].Results[0].Found
-	}
+	there := func() bool { return r.do(reading("k")).Results[0].Found }
 	for range 4 {
 		pass(1900 * time.Millisecond)
 		require.True(t, there())
-		respond(kvpb.Code_OK, leased(keep, id, 0))
+		r.expect(kvpb.Code_OK, leased(keep, id, 0))
 	}
 	pass(4 * time.Second)
 	require.False(t, there())
-	respond(kvpb.Code_CONDITION_FAILED, leased(keep, id, 0))
-	respond(kvpb.Code_OK, leased(end, id, 0))
+	r.expect(kvpb.Code_CONDITION_FAILED, leased(keep, id, 0))
+	r.expect(kvpb.Code_OK, leased(end, id, 0))
 }

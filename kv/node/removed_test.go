@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -126,12 +125,7 @@ func TestRemovedNodesGetNoData(t *testing.T) {
 // claims to lead a partition that consists of itself.
 func TestRemovedNodesLeadNoPartitions(t *testing.T) {
 	r := withRemovedNode(t)
-	id := uint64(raft.MakeReplicaID(uint64(removedNode), 1))
-	r.n.Receive(removedNode, envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: uint64(removedNode), Store: 1003, Address: "there", Replicas: []placement.ReplicaReport{{
-		Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
-		Members: []placement.MemberReport{{Replica: id, Store: 1003, Voter: true}},
-	}}}}))
-	r.pass(3 * time.Second)
+	r.claimLeadership(uint64(removedNode))
 	require.NotNil(t, r.n.Replica(1))
 	require.False(t, slices.ContainsFunc(r.n.Driver().Leaders(), func(l placement.LeaderHint) bool { return l.Node == uint64(removedNode) }))
 }

@@ -67,9 +67,7 @@ func TestBadRequestsAreRejected(t *testing.T) {
 	elsewhere.Partition = 2
 	require.Equal(t, kvpb.Code_WRONG_PARTITION, r.call(elsewhere).code())
 	for _, good := range []*kvpb.Request{writing(put, get), {Kind: read, Ops: []*kvpb.Op{get}, Partition: 1}, {Kind: kvpb.RequestKind_OPEN_SESSION}} {
-		got := r.call(good)
-		r.settle()
-		require.Equal(t, kvpb.Code_OK, got.code(), good)
+		r.expect(kvpb.Code_OK, good)
 	}
 }
 
@@ -94,13 +92,7 @@ func TestResponseCodes(t *testing.T) {
 	r.cfg.Limits.SessionWindow = 2
 	require.NoError(t, r.start())
 	r.lead()
-	do := func(req *kvpb.Request) *kvpb.Response {
-		c := r.call(req)
-		r.settle()
-		require.Len(t, c.responses, 1)
-		return c.responses[0]
-	}
-	opened := do(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
+	opened := r.do(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
 	require.Equal(t, kvpb.Code_OK, opened.Code)
 	require.Equal(t, opened.Index, opened.Session)
 	inSession := func(session, seq, acked uint64) *kvpb.Request {
@@ -108,23 +100,23 @@ func TestResponseCodes(t *testing.T) {
 		req.Session, req.Seq, req.Acked = session, seq, acked
 		return req
 	}
-	first := do(inSession(opened.Session, 1, 0))
+	first := r.do(inSession(opened.Session, 1, 0))
 	require.Equal(t, kvpb.Code_OK, first.Code)
 	require.Equal(t, first.Index, first.Results[0].Version)
 	require.Equal(t, []uint64{5, 1, 1}, []uint64{first.Id, first.Node, first.Partition})
-	again := do(inSession(opened.Session, 1, 0))
+	again := r.do(inSession(opened.Session, 1, 0))
 	require.Equal(t, []uint64{first.Index, first.Results[0].Version}, []uint64{again.Index, again.Results[0].Version})
 	require.True(t, again.Duplicate && !first.Duplicate)
-	require.Equal(t, kvpb.Code_WINDOW_FULL, do(inSession(opened.Session, 4, 0)).Code)
-	require.Equal(t, kvpb.Code_OK, do(inSession(opened.Session, 2, 1)).Code)
-	require.Equal(t, kvpb.Code_SEQUENCE_TOO_OLD, do(inSession(opened.Session, 1, 1)).Code)
-	require.Equal(t, kvpb.Code_SESSION_UNKNOWN, do(inSession(99, 1, 0)).Code)
+	require.Equal(t, kvpb.Code_WINDOW_FULL, r.do(inSession(opened.Session, 4, 0)).Code)
+	require.Equal(t, kvpb.Code_OK, r.do(inSession(opened.Session, 2, 1)).Code)
+	require.Equal(t, kvpb.Code_SEQUENCE_TOO_OLD, r.do(inSession(opened.Session, 1, 1)).Code)
+	require.Equal(t, kvpb.Code_SESSION_UNKNOWN, r.do(inSession(99, 1, 0)).Code)
 	conditional := putting("k", "w")
 	conditional.Ops[0].Cond = kvpb.Condition_ABSENT
-	failed := do(conditional)
+	failed := r.do(conditional)
 	require.Equal(t, kvpb.Code_CONDITION_FAILED, failed.Code)
 	require.Equal(t, "v", string(failed.Results[0].Value))
-	got := do(reading("k"))
+	got := r.do(reading("k"))
 	require.Equal(t, kvpb.Code_OK, got.Code)
 	require.True(t, got.Results[0].Found)
 	require.Equal(t, "v", string(got.Results[0].Value))
@@ -156,18 +148,14 @@ func TestStaleReadReportsItsLag(t *testing.T) {
 	lag := func() time.Duration {
 		stale := reading("k")
 		stale.Stale = true
-		c := r.call(stale)
-		r.settle()
-		require.Equal(t, kvpb.Code_OK, c.code())
-		return time.Duration(c.responses[0].LagMs) * time.Millisecond
+		return time.Duration(r.expect(kvpb.Code_OK, stale).LagMs) * time.Millisecond
 	}
 	require.Equal(t, replica.LagUnknown.Truncate(time.Millisecond), lag())
 	term := r.n.Replica(0).Raft().Term()
-	r.n.Receive(3, r.message(raft.Message{
+	r.hear(3, raft.Message{
 		Type: raft.MsgAppend, Group: TheGroup, From: 3, To: 1, Term: term, LogIndex: 1, LogTerm: 1,
 		Entries: []raft.Entry{{Index: 2, Term: term, Kind: raft.EntryNoOp}}, Commit: 2,
-	}))
-	r.settle()
+	})
 	r.now = r.now.Add(30 * time.Millisecond)
 	require.Equal(t, 30*time.Millisecond, lag())
 }

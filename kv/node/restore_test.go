@@ -34,17 +34,7 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	require.Equal(t, kvpb.Code_INVALID, rejected.code())
 	require.Contains(t, rejected.responses[0].Message, "holdfast cluster upgrade")
 
-	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = feature.MaxLevel
-	require.NoError(t, r.start())
-	r.lead()
-	expect := func(code kvpb.Code, req *kvpb.Request) *kvpb.Response {
-		t.Helper()
-		c := r.call(req)
-		r.settle()
-		require.Equal(t, code, c.code(), "%v: %v", req, c.responses)
-		return c.responses[0]
-	}
+	r := leaderAt(t, feature.MaxLevel)
 	conditional, deletion := restored("k", 5), restored("k", 5)
 	conditional.Cond, deletion.Kind = kvpb.Condition_ABSENT, kvpb.OpKind_ERASE
 	leased, endless := expiring("k", 0), expiring("k", 1<<63)
@@ -56,16 +46,16 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 		restoring(put, restored("k", 0)), restoring(put, conditional), restoring(put, deletion), restoring(put, nil),
 		restoring(put, restored("k", 5)), restoring(end),
 	} {
-		expect(kvpb.Code_INVALID, req)
+		r.expect(kvpb.Code_INVALID, req)
 	}
 	first := restoring(begin)
 	first.RestoreBase = 100
 	for range 2 {
-		require.False(t, expect(kvpb.Code_OK, first).Restored)
-		require.False(t, expect(kvpb.Code_OK, restoring(put, restored("k", 5))).Restored)
+		require.False(t, r.expect(kvpb.Code_OK, first).Restored)
+		require.False(t, r.expect(kvpb.Code_OK, restoring(put, restored("k", 5))).Restored)
 	}
 	for _, op := range []*kvpb.Op{leased, endless, expiring("k", 0)} {
-		expect(kvpb.Code_INVALID, restoring(put, op))
+		r.expect(kvpb.Code_INVALID, restoring(put, op))
 	}
 	status := r.n.Status().Groups[0]
 	require.True(t, status.Restoring)
@@ -75,35 +65,30 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	for _, req := range []*kvpb.Request{
 		putting("k", "new"), reading("k"), stale, {Kind: kvpb.RequestKind_SCAN}, {Kind: kvpb.RequestKind_OPEN_SESSION},
 	} {
-		require.Contains(t, expect(kvpb.Code_UNAVAILABLE, req).Message, "the cluster is being restored from a backup")
+		require.Contains(t, r.expect(kvpb.Code_UNAVAILABLE, req).Message, "the cluster is being restored from a backup")
 	}
-	require.False(t, expect(kvpb.Code_OK, restoring(end)).Restored)
-	require.True(t, expect(kvpb.Code_OK, restoring(end)).Restored)
-	require.True(t, expect(kvpb.Code_OK, first).Restored)
+	require.False(t, r.expect(kvpb.Code_OK, restoring(end)).Restored)
+	require.True(t, r.expect(kvpb.Code_OK, restoring(end)).Restored)
+	require.True(t, r.expect(kvpb.Code_OK, first).Restored)
 	require.False(t, r.n.Status().Groups[0].Restoring)
-	require.EqualValues(t, 5, expect(kvpb.Code_OK, reading("k")).Results[0].Version)
+	require.EqualValues(t, 5, r.expect(kvpb.Code_OK, reading("k")).Results[0].Version)
 
 	// A write remains an ordinary write, even if it carries the ID of a restore.
 	write := putting("k", "new")
 	write.Restore = 7
-	resp := expect(kvpb.Code_OK, write)
+	resp := r.expect(kvpb.Code_OK, write)
 	require.Equal(t, resp.Index+100, resp.Results[0].Version)
 }
 
 // Goal: below LevelBounds, TTLs in a restore and raises of versions are rejected with the next
 // step, and never reach the log.
 func TestTTLsAndRaisesRequireTheirLevel(t *testing.T) {
-	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = feature.LevelExpiry
-	require.NoError(t, r.start())
-	r.lead()
+	r := leaderAt(t, feature.LevelExpiry)
 	for _, req := range []*kvpb.Request{
 		restoring(kvpb.RequestKind_RESTORE_PUT, expiring("k", 1000)), {Kind: kvpb.RequestKind_RAISE_VERSIONS, VersionFloor: 9},
 	} {
-		c := r.call(req)
-		r.settle()
-		require.Equal(t, kvpb.Code_INVALID, c.code())
-		require.Contains(t, c.responses[0].Message, "feature level 7")
-		require.Contains(t, c.responses[0].Message, "holdfast cluster upgrade")
+		resp := r.expect(kvpb.Code_INVALID, req)
+		require.Contains(t, resp.Message, "feature level 7")
+		require.Contains(t, resp.Message, "holdfast cluster upgrade")
 	}
 }

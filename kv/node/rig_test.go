@@ -68,6 +68,14 @@ func newRig(t require.TestingT, members int) *rig {
 	return r
 }
 
+// leaderAt returns the leader of a cluster of one node, at a feature level.
+func leaderAt(t require.TestingT, level uint64) *rig {
+	r := newRig(t, 1)
+	r.cfg.Limits.MaxLevel = level
+	require.NoError(t, r.start())
+	return r.lead()
+}
+
 // start opens log and engine, and starts a node.
 func (r *rig) start() error {
 	log, recovery, err := wal.Open(wal.Options{FS: r.disk, Dir: "log", Cluster: 9, Node: 1, SegmentBytes: 64 << 10, Store: 55 + r.number})
@@ -102,14 +110,25 @@ func (r *rig) settle() {
 	}
 }
 
+// hear delivers a Raft message from a node, and settles.
+func (r *rig) hear(from env.NodeID, m raft.Message) {
+	r.n.Receive(from, r.message(m))
+	r.settle()
+}
+
+// tickAfter advances the time in one step, ticks, and settles.
+func (r *rig) tickAfter(d time.Duration) {
+	r.now = r.now.Add(d)
+	r.n.Tick()
+	r.settle()
+}
+
 // lead makes the node the leader.
 func (r *rig) lead() *rig {
 	r.turn()
 	for r.n.Replica(0).Raft().Role() != raft.Leader {
 		require.Less(r.t, r.now, env.Instant(time.Minute))
-		r.now = r.now.Add(time.Second)
-		r.n.Tick()
-		r.settle()
+		r.tickAfter(time.Second)
 		r.acceptAll()
 	}
 	return r
@@ -172,6 +191,21 @@ func (r *rig) call(req *kvpb.Request) *call {
 		require.True(r.t, before == 0 || c.responses[before-1].Watching, "NODE-3: a response followed the final one")
 	})
 	return c
+}
+
+// do returns the only response to a request that needs neither time nor another node.
+func (r *rig) do(req *kvpb.Request) *kvpb.Response {
+	c := r.call(req)
+	r.settle()
+	require.Len(r.t, c.responses, 1)
+	return c.responses[0]
+}
+
+// expect is like do, and requires the response to have the code.
+func (r *rig) expect(code kvpb.Code, req *kvpb.Request) *kvpb.Response {
+	resp := r.do(req)
+	require.Equal(r.t, code, resp.Code, "%v: %v", req, resp)
+	return resp
 }
 
 // code returns the code of the first response, or CODE_UNSPECIFIED if there is none.

@@ -38,6 +38,16 @@ func metadataOn(nodes ...uint64) func(*placement.State) {
 	}
 }
 
+// claimLeadership has a node report that it leads partition 1, as its only member.
+func (r *rig) claimLeadership(node uint64) {
+	id := uint64(raft.MakeReplicaID(node, 1))
+	r.n.Receive(env.NodeID(node), envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: node, Store: 1000 + node, Address: "there", Replicas: []placement.ReplicaReport{{
+		Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
+		Members: []placement.MemberReport{{Replica: id, Store: 1000 + node, Voter: true}},
+	}}}}))
+	r.pass(3 * time.Second)
+}
+
 // Goal: NODE-19, a node only obeys orders to destroy replicas from members of the metadata group in
 // its newest table. Method: orders from an unknown node, from a node outside the metadata group,
 // from a node that appoints itself in the same message, and from members before and after a move.
@@ -73,8 +83,7 @@ func TestNodeWithoutATableDestroysNothing(t *testing.T) {
 	r.cfg.ID, r.cfg.Start, r.cfg.Join = 3, StartAsIs, true
 	require.NoError(t, r.start())
 	id := raft.MakeReplicaID(3, 2)
-	r.n.Receive(1, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 1, To: id, Term: 2, Join: 56}))
-	r.settle()
+	r.hear(1, raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 1, To: id, Term: 2, Join: 56})
 	order := func(table []byte) {
 		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{
 			Table: table, Gone: []placement.Gone{{Group: 1, Replica: uint64(id)}},
@@ -112,8 +121,7 @@ func TestUnknownNodesReplaceNoReplicas(t *testing.T) {
 	r := formed(t, 1)
 	next := raft.MakeReplicaID(1, 1)
 	replace := func() {
-		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: next, Term: 9, Join: 55}))
-		r.settle()
+		r.hear(2, raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: next, Term: 9, Join: 55})
 	}
 	was := r.n.Replica(1)
 	replace()
@@ -129,18 +137,10 @@ func TestUnknownNodesReplaceNoReplicas(t *testing.T) {
 // Method: it claims to lead a partition that consists of itself, and then node 2 does.
 func TestUnknownNodesLeadNoPartitions(t *testing.T) {
 	r := formed(t, 1)
-	claim := func(node uint64) {
-		id := uint64(raft.MakeReplicaID(node, 1))
-		r.n.Receive(env.NodeID(node), envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: node, Store: 1000 + node, Address: "there", Replicas: []placement.ReplicaReport{{
-			Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
-			Members: []placement.MemberReport{{Replica: id, Store: 1000 + node, Voter: true}},
-		}}}}))
-		r.pass(3 * time.Second)
-	}
-	claim(2)
+	r.claimLeadership(2)
 	require.NotNil(t, r.n.Replica(1))
 	r.learn(2, func(*placement.State) {})
-	claim(2)
+	r.claimLeadership(2)
 	require.Nil(t, r.n.Replica(1), "the driver obeys the leader")
 }
 
@@ -161,16 +161,13 @@ func TestNodeWithAnOldTableAsksAllOthers(t *testing.T) {
 	first := formed(t, 2)
 	first.learn(6, func(s *placement.State) { s.Nodes[5].State = placement.Removed })
 	for _, follows := range []bool{false, true} {
-		r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
-		r.cfg.ID, r.cfg.Start, r.cfg.Join, r.cfg.Members = 3, StartAsIs, true, []Member{{ID: 1, ClientAddress: "here"}}
-		require.NoError(t, r.start())
+		r := first.newJoiner()
 		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 1, Address: "here", Table: first.encodedTable()}))
 		for range 2 { // the first one creates the replica
 			if follows {
-				r.n.Receive(1, r.message(raft.Message{
+				r.hear(1, raft.Message{
 					Type: raft.MsgHeartbeat, Group: placement.MetaGroup, From: 1, To: raft.MakeReplicaID(3, 2), Term: 2, Join: 55,
-				}))
-				r.settle()
+				})
 			}
 		}
 		meta := r.n.Replica(placement.MetaGroup)

@@ -53,6 +53,14 @@ func formed(t require.TestingT, partitions int) *rig {
 	return r
 }
 
+// newJoiner starts node 3, with an empty disk, to join the cluster of r.
+func (r *rig) newJoiner() *rig {
+	joiner := &rig{t: r.t, cfg: r.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
+	joiner.cfg.ID, joiner.cfg.Start, joiner.cfg.Join = 3, StartAsIs, true
+	require.NoError(r.t, joiner.start())
+	return joiner
+}
+
 // keyOf is a key of a partition.
 func (r *rig) keyOf(partition uint64) string {
 	c := r.n.Table().Cluster
@@ -151,13 +159,11 @@ func TestADestroyedReplicaStaysDestroyed(t *testing.T) {
 			require.Fail(t, "the engine still has data of it", "%x", k)
 			return false
 		}))
-		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: 1, Term: 9, Join: 55}))
-		r.settle()
+		r.hear(2, raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: 1, Term: 9, Join: 55})
 		require.Nil(t, r.n.Replica(1))
 		r.learn(2, func(*placement.State) {})
 		next := raft.MakeReplicaID(1, 1)
-		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: next, Term: 9, Join: 55}))
-		r.settle()
+		r.hear(2, raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 2, To: next, Term: 9, Join: 55})
 		require.NotNil(t, r.n.Replica(1), "a later generation may begin")
 	}
 }
@@ -168,19 +174,15 @@ func TestRemovedNodeKeepsNoEmptyReplica(t *testing.T) {
 	first := formed(t, 2)
 	table := *first.n.Table()
 	for _, state := range []placement.NodeState{placement.Draining, placement.Removed} {
-		r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
-		r.cfg.ID, r.cfg.Start, r.cfg.Join, r.cfg.Members = 3, StartAsIs, true, []Member{{ID: 1, ClientAddress: "here"}}
-		require.NoError(t, r.start())
+		r := first.newJoiner()
 		begin := func(group raft.GroupID) raft.ReplicaID {
 			id := raft.MakeReplicaID(3, 2)
-			r.n.Receive(1, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: group, From: 1, To: id, Term: 2, Join: 55}))
-			r.settle()
+			r.hear(1, raft.Message{Type: raft.MsgHeartbeat, Group: group, From: 1, To: id, Term: 2, Join: 55})
 			require.NotNil(t, r.n.Replica(group))
 			return id
 		}
 		begin(1)
-		r.n.Receive(1, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 2, From: 1, To: begin(2), Term: 2, Join: 55}))
-		r.settle()
+		r.hear(1, raft.Message{Type: raft.MsgHeartbeat, Group: 2, From: 1, To: begin(2), Term: 2, Join: 55})
 		require.Positive(t, r.n.Replica(2).Raft().Term())
 		next := table
 		next.Nodes = append(slices.Clone(table.Nodes), placement.Node{ID: 3, Store: 55, State: state, Weight: 100, Version: table.Version + 1})
@@ -228,8 +230,7 @@ func TestReportsGoToOthersIfTheKnownLeaderIsSilent(t *testing.T) {
 	require.NoError(t, r.start())
 	asked := map[env.NodeID]bool{}
 	for range 20 {
-		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: placement.MetaGroup, From: 2, To: 1, Term: 5}))
-		r.settle()
+		r.hear(2, raft.Message{Type: raft.MsgHeartbeat, Group: placement.MetaGroup, From: 2, To: 1, Term: 5})
 		require.Equal(t, raft.ReplicaID(2), r.n.Replica(placement.MetaGroup).Raft().Leader())
 		r.sent, r.now = nil, r.now.Add(r.cfg.Sharding.ReportEvery)
 		r.n.control.Agent.Turn(r.now)

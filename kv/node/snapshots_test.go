@@ -15,9 +15,7 @@ import (
 func TestAbandonedSnapshotsMakeRoom(t *testing.T) {
 	r := newRig(t, 1).lead()
 	ask := func(kind kvpb.RequestKind, snapshot uint64) kvpb.Code {
-		c := r.call(&kvpb.Request{Kind: kind, Snapshot: snapshot})
-		r.settle()
-		return c.code()
+		return r.do(&kvpb.Request{Kind: kind, Snapshot: snapshot}).Code
 	}
 	take := func(snapshot uint64, confirm bool) kvpb.Code {
 		r.pass(time.Second) // The write barrier rests between snapshots.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
-	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -21,8 +20,7 @@ func TestAFollowerIsReadyWhenItHasWhatItsLeaderCommitted(t *testing.T) {
 	r.turn()
 	require.Equal(t, "1 replica has not caught up; partition 1 has no leader", r.n.WaitsFor())
 	beat := raft.Message{Type: raft.MsgHeartbeat, Group: TheGroup, From: 3, To: 1, Term: 2, Commit: 1}
-	r.n.Receive(3, r.message(beat))
-	r.settle()
+	r.hear(3, beat)
 	require.Equal(t, "1 replica has not caught up", r.n.WaitsFor())
 	r.settle()
 	var asked raft.Message
@@ -32,14 +30,12 @@ func TestAFollowerIsReadyWhenItHasWhatItsLeaderCommitted(t *testing.T) {
 		}
 	}
 	require.NotZero(t, asked.Round)
-	r.n.Receive(3, r.message(raft.Message{Type: raft.MsgReadIndexResp, Group: TheGroup, From: 3, To: 1, Term: 2, LogIndex: 2, Round: asked.Round}))
-	r.settle()
+	r.hear(3, raft.Message{Type: raft.MsgReadIndexResp, Group: TheGroup, From: 3, To: 1, Term: 2, LogIndex: 2, Round: asked.Round})
 	require.Equal(t, "1 replica has not caught up", r.n.WaitsFor())
-	r.n.Receive(3, r.message(raft.Message{
+	r.hear(3, raft.Message{
 		Type: raft.MsgAppend, Group: TheGroup, From: 3, To: 1, Term: 2, LogIndex: 1, LogTerm: 1, Commit: 2,
 		Entries: []raft.Entry{{Index: 2, Term: 2, Kind: raft.EntryNoOp}},
-	}))
-	r.settle()
+	})
 	require.Empty(t, r.n.WaitsFor())
 	r.n.Stop()
 	require.Empty(t, r.n.WaitsFor(), "reporting the stop is left to the server")
@@ -57,9 +53,7 @@ func TestANodeWaitsForTheReplicasThatItShouldHave(t *testing.T) {
 		return first.n.WaitsFor()
 	}())
 	for _, targets := range []int{0, 1, 2} {
-		r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
-		r.cfg.ID, r.cfg.Start, r.cfg.Join, r.cfg.Members = 3, StartAsIs, true, []Member{{ID: 1, ClientAddress: "here"}}
-		require.NoError(t, r.start())
+		r := first.newJoiner()
 		r.turn()
 		require.Equal(t, "no response yet from the leader of the metadata group", r.n.WaitsFor())
 		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 1, Address: "here", Rejection: "wrong store"}))

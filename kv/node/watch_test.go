@@ -30,9 +30,7 @@ func TestWatchGetsAllChangesOrIsRejected(t *testing.T) {
 		require.Equal(t, kvpb.Code_CODE_UNSPECIFIED, r.call(putting(key, "v")).code())
 		r.settle()
 	}
-	r.now = r.now.Add(2 * time.Second)
-	r.n.Tick()
-	r.settle()
+	r.tickAfter(2 * time.Second)
 	require.Equal(t, kvpb.Code_OK, waiting.code())
 	all := r.call(watching(start, "a"))
 	r.settle()
@@ -85,9 +83,7 @@ func TestWatchesWithCreditEnd(t *testing.T) {
 			r.depose()
 			require.Equal(t, kvpb.Code_NOT_LEADER, w.code())
 		} else {
-			r.now = r.now.Add(2 * time.Second)
-			r.n.Tick()
-			r.settle()
+			r.tickAfter(2 * time.Second)
 			require.Equal(t, kvpb.Code_OK, w.code())
 			require.False(t, w.responses[0].Watching)
 		}
