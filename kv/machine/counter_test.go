@@ -16,9 +16,7 @@ func increment(session, seq uint64, key string, delta int64) machine.Command {
 }
 
 func newCounters(t *testing.T) *rig {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelLeases, 9))
-	return r
+	return newRig(t, tinyLimits()).raised(feature.LevelLeases, 9)
 }
 
 // Goal: an increment takes effect once, and a retry gets the same sum. Method: retry it, before and
@@ -76,8 +74,7 @@ func TestImpossibleIncrementChangesNothing(t *testing.T) {
 // Goal: below its feature level, an increment is treated as a command that cannot be decoded, as
 // released versions treat it. Method: an increment that would also advance the log time.
 func TestIncrementNeedsItsLevel(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelRestore, 9))
+	r := newRig(t, tinyLimits()).raised(feature.LevelRestore, 9)
 	now := r.m.LogTime()
 	c := increment(0, 0, "n", 1)
 	c.Time = 99

@@ -72,25 +72,12 @@ func TestOpenChecksItsArguments(t *testing.T) {
 
 var errEngine = errors.New("engine failed")
 
-// failingEngine rejects batches on demand.
-type failingEngine struct {
-	env.Engine
-	fail bool
-}
-
-func (e *failingEngine) Apply(b env.Batch) error {
-	if e.fail {
-		return errEngine
-	}
-	return e.Engine.Apply(b)
-}
-
 // Goal: an error of the engine is fatal, and the failed call returns no results. Method: a failing
 // engine.
 func TestAnEngineErrorIsFatal(t *testing.T) {
-	e := &failingEngine{Engine: openEngine(t, vfs.NewMem(), 0)}
-	m := open(t, e, tinyLimits())
-	e.fail = true
+	spy := newSpyEngine(openEngine(t, vfs.NewMem(), 0))
+	m := open(t, spy, tinyLimits())
+	spy.before = func(string) error { return errEngine }
 	c := put(0, 0, "a", "1")
 	for range 2 {
 		out, err := m.Apply([]raft.Entry{{Index: 1, Term: 1, Data: machine.AppendCommand(nil, &c)}}, nil)

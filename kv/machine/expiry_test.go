@@ -53,9 +53,7 @@ func TestOlderKeysReportAndKeepTheirTTL(t *testing.T) {
 	for key, want := range map[string]time.Duration{"a": 3 * time.Second, "b": 0, "c": 4 * time.Second} {
 		require.Equal(t, want, r.ttl(t, key), key)
 	}
-	reports, err := machine.Verify(r.engine)
-	require.NoError(t, err)
-	require.Empty(t, reports[0].Problems)
+	requireIntact(t, r.engine)
 
 	r.pass(10 * time.Second)
 	require.False(t, r.get("a").Found || r.get("c").Found)

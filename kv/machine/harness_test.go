@@ -47,7 +47,6 @@ func open(t require.TestingT, e env.Engine, l machine.Limits) *machine.Machine {
 // rig is a machine on a memory engine, with a log that grows entry by entry.
 type rig struct {
 	t      *testing.T
-	fs     *vfs.MemFS
 	engine env.Engine
 	m      *machine.Machine
 	log    []raft.Entry
@@ -55,9 +54,15 @@ type rig struct {
 }
 
 func newRig(t *testing.T, l machine.Limits) *rig {
-	fs := vfs.NewCrashableMem()
-	e := openEngine(t, fs, 0)
-	return &rig{t: t, fs: fs, engine: e, m: open(t, e, l), now: 1}
+	e := openEngine(t, vfs.NewCrashableMem(), 0)
+	return &rig{t: t, engine: e, m: open(t, e, l), now: 1}
+}
+
+// raised raises the feature level, which also gives the group the ID of its cluster.
+func (r *rig) raised(level, cluster uint64) *rig {
+	r.t.Helper()
+	require.Equal(r.t, machine.StatusOK, r.do(raise(level, cluster)).Status)
+	return r
 }
 
 // do applies one command as the next entry.

@@ -36,6 +36,17 @@ func (e *spyEngine) Flush() error {
 	return e.Engine.Flush()
 }
 
+// newSpyEngine wraps e, and fails no call yet.
+func newSpyEngine(e env.Engine) *spyEngine {
+	return &spyEngine{Engine: e, before: func(string) error { return nil }}
+}
+
+// newSpiedRig returns a rig on a spyEngine that wraps e.
+func newSpiedRig(t *testing.T, e env.Engine) (*rig, *spyEngine) {
+	spy := newSpyEngine(e)
+	return &rig{t: t, engine: spy, m: open(t, spy, tinyLimits()), now: 1}, spy
+}
+
 // source returns a rig with sessions, inline and separate saved results, keys and a log time.
 func source(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
@@ -60,8 +71,7 @@ func target(t *testing.T) *rig {
 
 // stage stages all of the source's state in m.
 func stage(t *testing.T, from *rig, m *machine.Machine) (*machine.Stage, machine.StageID) {
-	x, err := from.m.Export()
-	require.NoError(t, err)
+	x := export(t, from.m)
 	defer func() { require.NoError(t, x.Close()) }()
 	s, err := m.Stage(stageID(x))
 	require.NoError(t, err)
@@ -82,8 +92,7 @@ func TestACrashWithinInstallLeavesOneWholeState(t *testing.T) {
 			crashes = append(crashes, fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(n, 0))}))
 		}
 	}
-	spy := &spyEngine{Engine: disk, before: func(string) error { return nil }}
-	r := &rig{t: t, fs: fs, engine: spy, m: open(t, spy, tinyLimits()), now: 1}
+	r, spy := newSpiedRig(t, disk)
 	r.do(put(0, 0, "a", "old"))
 	r.do(put(0, 0, "old", "old"))
 	require.NoError(t, disk.Flush())
@@ -128,8 +137,7 @@ func TestAFailedInstallIsFatalAndAdvancesNothing(t *testing.T) {
 	src := source(t)
 	for fail := range 3 {
 		disk := openEngine(t, vfs.NewCrashableMem(), 0)
-		spy := &spyEngine{Engine: disk, before: func(string) error { return nil }}
-		r := &rig{t: t, engine: spy, m: open(t, spy, tinyLimits()), now: 1}
+		r, spy := newSpiedRig(t, disk)
 		r.do(put(0, 0, "a", "old"))
 		s, id := stage(t, src, r.m)
 		n := 0
@@ -164,8 +172,7 @@ func TestAFailedInstallIsFatalAndAdvancesNothing(t *testing.T) {
 // the engine.
 func TestReadsSeeTheOldOrTheNewState(t *testing.T) {
 	src, disk := source(t), openEngine(t, vfs.NewMem(), 0)
-	spy := &spyEngine{Engine: disk, before: func(string) error { return nil }}
-	r := &rig{t: t, engine: spy, m: open(t, spy, tinyLimits()), now: 1}
+	r, spy := newSpiedRig(t, disk)
 	r.do(put(0, 0, "a", "old"))
 	r.do(put(0, 0, "old", "old"))
 	look := func() string {
@@ -213,8 +220,7 @@ func TestAStaleSnapshotIsRejected(t *testing.T) {
 // Method: each case.
 func TestAnIncompleteOrMismatchedSnapshotIsRejected(t *testing.T) {
 	src := source(t)
-	x, err := src.m.Export()
-	require.NoError(t, err)
+	x := export(t, src.m)
 	id := stageID(x)
 	r := target(t)
 	rejected := func(s *machine.Stage, mark raft.Mark, why string) {

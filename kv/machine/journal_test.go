@@ -13,8 +13,7 @@ import (
 
 // journalRig returns a machine that keeps a journal, and a function that applies an increment.
 func journalRig(t *testing.T, l machine.Limits) (*rig, func() machine.Effect) {
-	r := newRig(t, l)
-	r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelDeletion, Session: 7})
+	r := newRig(t, l).raised(feature.LevelDeletion, 7)
 	return r, func() machine.Effect {
 		res := r.do(apply(0, 0, kvop.Op{Kind: kvop.Increment, Key: []byte("n"), Delta: 1}))
 		return machine.Effect{Index: res.Index, Changes: *res.Changes}

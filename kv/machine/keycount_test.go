@@ -41,8 +41,7 @@ func (r *rig) requireCount(keys, expiring int) {
 // feature level with TTLs.
 func TestCountKeysCountsOnlyLiveKeys(t *testing.T) {
 	for _, level := range []uint64{feature.LevelLeases, feature.LevelTxn, feature.LevelExpiry, feature.MaxLevel} {
-		r := newRig(t, tinyLimits())
-		r.do(raise(level, 5))
+		r := newRig(t, tinyLimits()).raised(level, 5)
 		r.do(put(r.openSession(), 1, "plain", "value"))
 		r.do(apply(0, 0, timed("a", time.Second), timed("b", time.Minute), timed("c", time.Minute), timed("d", time.Minute)))
 		r.do(apply(0, 0, onLease(kvop.Put, "b", 0, 0), onLease(kvop.Delete, "d", 0, 0)))
@@ -60,8 +59,7 @@ func TestCountKeysCountsOnlyLiveKeys(t *testing.T) {
 // Goal: no key is lost or counted twice where the pieces of the expiry index meet, and a long count
 // can be stopped.
 func TestCountKeysMergesALargeExpiryIndex(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.MaxLevel, 5))
+	r := newRig(t, tinyLimits()).raised(feature.MaxLevel, 5)
 	for i := range 2048 {
 		key := fmt.Sprint(i)
 		r.do(apply(0, 0, timed(key, time.Hour), onLease(kvop.Put, key+"\x00", 0, 0)))
@@ -84,8 +82,7 @@ func TestCountKeysFollowsTheCurrentImage(t *testing.T) {
 
 // Goal: restored keys are counted with their TTLs.
 func TestCountKeysAfterARestore(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelBounds, 5))
+	r := newRig(t, tinyLimits()).raised(feature.LevelBounds, 5)
 	r.do(begin(1, 100))
 	expiring := restored(1, "a", "old", 7)
 	expiring.Ops[0].TTL = time.Minute

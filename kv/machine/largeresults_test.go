@@ -122,8 +122,7 @@ func TestTheSessionWithTheLargestResultsIsEvicted(t *testing.T) {
 
 // Goal: MACH-19, a transaction that reads waits while prepared transactions have read too much.
 func TestPreparedReadsAreBounded(t *testing.T) {
-	r := newRig(t, machine.DefaultLimits())
-	r.do(raise(feature.LevelBounds, 5))
+	r := newRig(t, machine.DefaultLimits()).raised(feature.LevelBounds, 5)
 	r.do(put(0, 0, "big", strings.Repeat("v", 1<<20)))
 	first := r.do(prepare(1, 1, opGet("big")))
 	for seq := uint64(2); seq <= 64; seq++ {
@@ -139,8 +138,7 @@ func TestPreparedReadsAreBounded(t *testing.T) {
 // Goal: a very large saved result is stored in pieces, comes back whole, and leaves nothing behind
 // when it is acknowledged or its session is closed. Method: the highest sequence numbers.
 func TestVeryLargeResultsAreStoredInPieces(t *testing.T) {
-	r := newRig(t, machine.DefaultLimits())
-	r.do(raise(feature.LevelBounds, 5))
+	r := newRig(t, machine.DefaultLimits()).raised(feature.LevelBounds, 5)
 	var gets []kvop.Op
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		r.do(put(0, 0, key, strings.Repeat(key, 1<<20)))
@@ -158,7 +156,7 @@ func TestVeryLargeResultsAreStoredInPieces(t *testing.T) {
 		require.LessOrEqual(t, len(value), 2<<20)
 	}
 	r.reopen(machine.DefaultLimits())
-	r.requireSound()
+	requireIntact(t, r.engine)
 	again := get(math.MaxUint64-1, 0)
 	require.True(t, again.Duplicate)
 	require.True(t, reflect.DeepEqual(first.Ops, again.Ops))

@@ -80,9 +80,7 @@ func TestManyKeysExpireInSteps(t *testing.T) {
 		require.Equal(t, want, left())
 	}
 	require.Equal(t, machine.LeaseState{}, r.m.Leases())
-	reports, err := machine.Verify(r.engine)
-	require.NoError(t, err)
-	require.Empty(t, reports[0].Problems)
+	requireIntact(t, r.engine)
 }
 
 // Goal: a restored lease lasts as long as the last of its keys, and can be revoked.

@@ -21,8 +21,7 @@ func leaseOf(user string, id uint64) kvop.Op {
 // a restart, and can still renew its own. Revoked leases count no longer.
 func TestNoUserTakesAllLeases(t *testing.T) {
 	limits := machine.DefaultLimits()
-	r := newRig(t, limits)
-	r.do(raise(feature.LevelExpiry, 5))
+	r := newRig(t, limits).raised(feature.LevelExpiry, 5)
 	require.Equal(t, machine.StatusInvalid, r.do(apply(0, 0, leaseOf("greedy", 1))).Status, "older replicas cannot decode a user")
 	r.do(raise(feature.LevelBounds, 5))
 	taken := uint64(0)
@@ -60,7 +59,7 @@ func TestLeasesAreListed(t *testing.T) {
 	r.pass(3 * time.Second)
 	r.do(apply(0, 0, onLease(kvop.RevokeLease, "k", kvop.LeaseBit|3, 0)))
 	r.reopen(tinyLimits())
-	r.requireSound()
+	requireIntact(t, r.engine)
 
 	page, more, err := r.m.ListLeases(0, 2)
 	require.NoError(t, err)

@@ -68,8 +68,7 @@ func TestNextExpiryIsTheEarliestDeadline(t *testing.T) {
 func TestInterruptedSweepsMissNoKey(t *testing.T) {
 	limits := tinyLimits()
 	limits.MaxSweep = 2
-	r := newRig(t, limits)
-	r.do(raise(feature.LevelBounds, 9))
+	r := newRig(t, limits).raised(feature.LevelBounds, 9)
 	for _, id := range []uint64{0, lease} {
 		r.do(apply(0, 0, onLease(kvop.GrantLease, "k", lease, time.Second)))
 		for i := range 7 {

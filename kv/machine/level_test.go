@@ -61,8 +61,7 @@ func TestRaisedLevelLasts(t *testing.T) {
 // Goal: MACH-13, an older version rejects a raised group, and a higher level stops the machine.
 // Neither counts as damage, which would be discarded.
 func TestOlderProgramRejectsRaisedGroup(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelClusterID, 9))
+	r := newRig(t, tinyLimits()).raised(feature.LevelClusterID, 9)
 	_, err := machine.Open(group, owner, r.engine, released())
 	require.ErrorContains(t, err, "start the newer version")
 	require.NotErrorIs(t, err, machine.ErrDamaged)
@@ -112,9 +111,6 @@ func TestSetClusterKeepsTheState(t *testing.T) {
 		require.EqualValues(t, 10, r.m.ClusterID())
 		require.Equal(t, "1", string(r.get("a").Value))
 		require.NotEqual(t, other.openSession(), r.openSession())
-		reports, err := machine.Verify(r.engine)
-		require.NoError(t, err)
-		require.Empty(t, reports[0].Problems)
-		require.EqualValues(t, 1, reports[0].LogTime)
+		require.EqualValues(t, 1, requireIntact(t, r.engine)[0].LogTime)
 	}
 }

@@ -46,7 +46,7 @@ func TestRangeChecksSeeExactlyTheChangesInTheirRange(t *testing.T) {
 			statuses = append(statuses, out[0].Status)
 			return out[0].Status
 		}
-		do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5})
+		do(raise(feature.MaxLevel, 5))
 		now, sizes := map[string]uint64{}, map[string]int{}
 		states := []map[string]uint64{{}}
 		for range 30 {
@@ -142,10 +142,9 @@ func TestARangeCheckWaitsForPreparedWrites(t *testing.T) {
 // Goal: MACH-13 and MACH-9, range checks need their feature level, and scan a bounded number of
 // keys.
 func TestRangeChecksAreInvalidBelowTheirLevelAndAboveTheirLimit(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelExpiry, Session: 5})
+	r := newRig(t, tinyLimits()).raised(feature.LevelExpiry, 5)
 	require.Equal(t, machine.StatusInvalid, r.do(apply(0, 0, opRange("", "", nil))).Status)
-	r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelBounds, Session: 5})
+	r.do(raise(feature.LevelBounds, 5))
 	half := opRange("", "", nil)
 	half.RangeArgs.Expect.Count = kvop.MaxRangeKeys / 2
 	require.Equal(t, machine.StatusConditionFailed, r.do(apply(0, 0, half, half)).Status)

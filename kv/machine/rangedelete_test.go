@@ -96,9 +96,9 @@ func TestRangeDeletesNeedTheirLevelAndAreBoundedInBytes(t *testing.T) {
 	limits.MaxResult = 4 // 8 bytes of keys, and 64 with the values
 	r := newRig(t, limits)
 	status := func(from, to string) machine.Status { return r.do(apply(0, 0, opDeleteRange(from, to, 9))).Status }
-	r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelBounds, Session: 5})
+	r.do(raise(feature.LevelBounds, 5))
 	require.Equal(t, machine.StatusInvalid, status("", ""))
-	r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelDeletion, Session: 5})
+	r.do(raise(feature.LevelDeletion, 5))
 	for key, size := range map[string]int{"aaaaa": 0, "bbbb": 0, "c": 31, "d": 32} {
 		r.do(put(0, 0, key, strings.Repeat("v", size)))
 	}
@@ -114,7 +114,7 @@ func TestAListSeesACommittedRangeDelete(t *testing.T) {
 	var err error
 	deciding.m, err = machine.Open(coordinator, owner, openEngine(t, vfs.NewMem(), 0), tinyLimits())
 	require.NoError(t, err)
-	deciding.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5})
+	deciding.do(raise(feature.MaxLevel, 5))
 	participant.do(apply(0, 0, opPut("a", "v"), opPut("z", "v")))
 	prepared := participant.do(prepare(1, 1, opDeleteRange("a", "z", 9)))
 	list := func() (keys []string) {

@@ -141,8 +141,7 @@ func TestACompleteStageWithoutAStateIsRejected(t *testing.T) {
 func TestPartsOfOtherSnapshotsAreDeleted(t *testing.T) {
 	src, r := source(t), target(t)
 	plain := contents(t, r.engine)
-	x, err := src.m.Export()
-	require.NoError(t, err)
+	x := export(t, src.m)
 	s, err := r.m.Stage(stageID(x))
 	require.NoError(t, err)
 	copyChunks(t, x, s, 1, 4)
@@ -166,8 +165,7 @@ func TestPartsOfOtherSnapshotsAreDeleted(t *testing.T) {
 // without a stage.
 func TestStagingLeavesTheStateAlone(t *testing.T) {
 	src, r, plain := source(t), target(t), target(t)
-	x, err := src.m.Export()
-	require.NoError(t, err)
+	x := export(t, src.m)
 	s, err := r.m.Stage(stageID(x))
 	require.NoError(t, err)
 	for n := 0; !s.Complete(); n++ {
@@ -259,11 +257,11 @@ func TestAStateOlderThanItsSnapshotIsRejected(t *testing.T) {
 
 // Goal: an engine's error ends a stage permanently. Method: an engine that rejects a batch.
 func TestAnEngineErrorEndsAStage(t *testing.T) {
-	e := &failingEngine{Engine: openEngine(t, vfs.NewMem(), 0)}
-	m := open(t, e, tinyLimits())
+	spy := newSpyEngine(openEngine(t, vfs.NewMem(), 0))
+	m := open(t, spy, tinyLimits())
 	s, err := m.Stage(machine.StageID{Index: 1, Term: 1})
 	require.NoError(t, err)
-	e.fail = true
+	spy.before = func(string) error { return errEngine }
 	for range 2 {
 		require.ErrorIs(t, s.Write(0, chunk(0, "\x00", "\x01")), errEngine)
 	}

@@ -147,6 +147,7 @@ func TestAnInstalledSnapshotIsTheStateItWasTakenOf(t *testing.T) {
 func requireIntact(t require.TestingT, e env.Reader) []machine.GroupReport {
 	reports, err := machine.Verify(e)
 	require.NoError(t, err)
+	require.NotEmpty(t, reports)
 	for _, g := range reports {
 		require.Empty(t, g.Problems)
 	}

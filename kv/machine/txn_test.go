@@ -19,9 +19,7 @@ const coordinator raft.GroupID = 9
 
 // newTxnRig is a rig at the feature level of transactions.
 func newTxnRig(t *testing.T) *rig {
-	r := newRig(t, tinyLimits())
-	require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5}).Status)
-	return r
+	return newRig(t, tinyLimits()).raised(feature.MaxLevel, 5)
 }
 
 func prepare(seq, count uint64, ops ...kvop.Op) machine.Command {
@@ -64,8 +62,7 @@ func opGet(key string) kvop.Op { return kvop.Op{Kind: kvop.Get, Key: []byte(key)
 // each operation on a lease, with and without a condition on a locked key.
 func TestConditionsOfLeaseOperationsWaitForLocks(t *testing.T) {
 	for level, conditional := range map[uint64]machine.Status{feature.LevelExpiry: machine.StatusOK, feature.LevelBounds: machine.StatusBlocked} {
-		r := newRig(t, tinyLimits())
-		require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: level, Session: 5}).Status)
+		r := newRig(t, tinyLimits()).raised(level, 5)
 		require.Equal(t, machine.StatusOK, r.do(prepare(1, 1, opPut("w", "new"), opGet("r"))).Status)
 		for _, op := range []kvop.Op{{Kind: kvop.GrantLease, TTL: 1e9}, {Kind: kvop.RenewLease}, {Kind: kvop.RevokeLease}} {
 			op.Lease = kvop.LeaseBit
@@ -238,7 +235,7 @@ func TestTransactionsSurviveRestarts(t *testing.T) {
 		var log []raft.Entry
 		session := uint64(0)
 		for n := range rapid.IntRange(5, 60).Draw(rt, "entries") {
-			c := machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5}
+			c := raise(feature.MaxLevel, 5)
 			if n == 1 {
 				c = machine.Command{Kind: machine.CmdOpenSession}
 			} else if n > 1 {
@@ -261,9 +258,7 @@ func TestTransactionsSurviveRestarts(t *testing.T) {
 		require.NoError(rt, err)
 		require.Equal(rt, one.Hash(), m.Hash())
 		require.Equal(rt, contents(rt, engine), contents(rt, whole))
-		reports, err := machine.Verify(whole)
-		require.NoError(rt, err)
-		require.Empty(rt, reports[0].Problems)
+		requireIntact(rt, whole)
 	})
 }
 

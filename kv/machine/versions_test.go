@@ -18,8 +18,7 @@ func (r *rig) nextVersion() uint64 { return r.do(put(0, 0, "next", "")).Ops[0].V
 
 // Goal: MACH-3, a raise moves later versions above its floor and never lowers them.
 func TestVersionsOnlyGrow(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelExpiry, 5))
+	r := newRig(t, tinyLimits()).raised(feature.LevelExpiry, 5)
 	require.Equal(t, machine.StatusInvalid, r.do(raiseVersions(1000)).Status, "older replicas cannot decode it")
 	require.Error(t, r.m.RaiseVersions(1000))
 	r.do(raise(feature.LevelBounds, 5))
@@ -33,7 +32,7 @@ func TestVersionsOnlyGrow(t *testing.T) {
 		r.reopen(tinyLimits())
 	}
 	require.EqualValues(t, 3001, r.nextVersion())
-	r.requireSound()
+	requireIntact(t, r.engine)
 }
 
 // Goal: a restore preserves an earlier raise, and from LevelBounds on its end raises the versions
@@ -45,8 +44,7 @@ func TestRaisesAndRestoresCombine(t *testing.T) {
 		{feature.LevelBounds, 1000, 0, 1005},
 		{feature.LevelBounds, 50, 0, 107},
 	} {
-		r := newRig(t, tinyLimits())
-		r.do(raise(c.level, 5))
+		r := newRig(t, tinyLimits()).raised(c.level, 5)
 		r.do(raiseVersions(c.before))
 		require.Equal(t, machine.StatusOK, r.do(begin(1, 100)).Status)
 		r.do(restored(1, "a", "old", 99))
@@ -54,15 +52,14 @@ func TestRaisesAndRestoresCombine(t *testing.T) {
 		r.do(machine.Command{Kind: machine.CmdEndRestore, Session: 1, Seq: c.atEnd})
 		r.reopen(tinyLimits())
 		require.Equal(t, c.want, r.nextVersion(), "%+v", c)
-		r.requireSound()
+		requireIntact(t, r.engine)
 	}
 }
 
 // Goal: saved results and prepared transactions keep the versions that clients were told, however
 // many raises follow, and the memory for raises is bounded.
 func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
-	r := newRig(t, tinyLimits())
-	r.do(raise(feature.LevelBounds, 5))
+	r := newRig(t, tinyLimits()).raised(feature.LevelBounds, 5)
 	s, floor := r.openSession(), uint64(0)
 	raiseAgain := func() machine.Status {
 		floor += 1000
@@ -91,15 +88,14 @@ func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
 	_, known = r.m.VersionBases().At(prepared.Index)
 	require.False(t, known)
 	require.Equal(t, floor+1, r.nextVersion())
-	r.requireSound()
+	requireIntact(t, r.engine)
 }
 
 // Goal: MACH-14, a group that was restored and has no keys accepts another restore, which lowers no
 // version and changes no saved result.
 func TestAnEmptyGroupIsRestoredAgain(t *testing.T) {
 	for _, atEnd := range []uint64{0, 5000} {
-		r := newRig(t, tinyLimits())
-		r.do(raise(feature.LevelBounds, 5))
+		r := newRig(t, tinyLimits()).raised(feature.LevelBounds, 5)
 		r.do(begin(1, 1000))
 		r.do(machine.Command{Kind: machine.CmdEndRestore, Session: 1, Seq: atEnd})
 		s := r.openSession()
@@ -115,6 +111,6 @@ func TestAnEmptyGroupIsRestoredAgain(t *testing.T) {
 		require.EqualValues(t, 2, r.m.RestoreID())
 		require.Equal(t, saved.Ops, r.do(put(s, 1, "a", "1")).Ops)
 		require.Greater(t, r.nextVersion(), saved.Ops[0].Version)
-		r.requireSound()
+		requireIntact(t, r.engine)
 	}
 }

@@ -36,8 +36,7 @@ func remainingIn(t *testing.T, v *machine.View, page machine.Page) map[string]re
 // directions, and also for keys whose values it omits.
 func TestAViewReportsTTLs(t *testing.T) {
 	for _, level := range []uint64{feature.LevelLeases, feature.LevelTxn, feature.LevelExpiry, feature.MaxLevel} {
-		r := newRig(t, tinyLimits())
-		r.do(raise(level, 5))
+		r := newRig(t, tinyLimits()).raised(level, 5)
 		r.do(apply(0, 0, timed("a", time.Minute), timed("b", time.Minute), timed("c", time.Minute), timed("d", time.Minute)))
 		r.do(apply(0, 0, onLease(kvop.Put, "b", 0, 0), timed("c", time.Hour), onLease(kvop.Delete, "d", 0, 0)))
 		r.do(apply(0, 0, onLease(kvop.GrantLease, "e", lease, 9*time.Second), onLease(kvop.LeasedPut, "e", lease, 0)))
@@ -80,7 +79,7 @@ func TestARestoredKeyExpires(t *testing.T) {
 	require.False(t, r.m.Restoring())
 
 	r.reopen(tinyLimits())
-	r.requireSound()
+	requireIntact(t, r.engine)
 	require.EqualValues(t, 7, r.get("a").Version)
 	require.Equal(t, 3*time.Second, r.ttl(t, "a"))
 	r.pass(3 * time.Second)
@@ -88,11 +87,4 @@ func TestARestoredKeyExpires(t *testing.T) {
 	r.pass(machine.MaxAdvance)
 	require.False(t, r.get("a").Found)
 	require.True(t, r.get("b").Found)
-}
-
-func (r *rig) requireSound() {
-	r.t.Helper()
-	reports, err := machine.Verify(r.engine)
-	require.NoError(r.t, err)
-	require.Empty(r.t, reports[0].Problems)
 }
