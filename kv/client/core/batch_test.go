@@ -102,8 +102,7 @@ func TestAbortedTransactionIsRetried(t *testing.T) {
 		again, _ := s.until(time.Second)
 		require.Equal(t, []uint64{100, 2, 1}, []uint64{again.Request.Session, again.Request.Seq, again.Request.Acked})
 		s.code(again, kvpb.Code_UNAVAILABLE)
-		s.c.Cancel(s.now, s.c.ops.slots[0].id)
-		s.take()
+		s.cancel(s.c.ops.slots[0].id)
 		s.ended(Failed, ReasonCanceled)
 	}
 }
@@ -183,8 +182,7 @@ func TestBusyKeysAreReadByATransaction(t *testing.T) {
 		sent = r.next()
 		require.Equal(t, []uint64{200, 1}, []uint64{sent.Request.Session, sent.Request.Seq})
 		if !answered {
-			r.c.Cancel(r.now, r.c.ops.slots[0].id)
-			r.take()
+			r.cancel(r.c.ops.slots[0].id)
 			r.ended(Failed, ReasonCanceled)
 			continue
 		}

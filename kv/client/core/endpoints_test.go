@@ -32,11 +32,6 @@ func (l *learner) get(partition int) {
 	l.submit(Op{Kind: Get, Key: keyIn(l.n, partition, 0)})
 }
 
-func (l *learner) connect(ep int) {
-	l.c.Connected(l.now, ep)
-	l.take()
-}
-
 // dialled returns the addresses dialled since the last call.
 func (l *learner) dialled() []Dial {
 	out := l.dials
@@ -189,8 +184,7 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 	table.Places[1] = &kvpb.RoutingPartition{Partition: 2, Epoch: 2, Replicas: []uint64{3}}
 	table.Places[3] = &kvpb.RoutingPartition{Partition: 4, Epoch: 2, Replicas: []uint64{1}}
 	l.c.Disconnected(l.now, 2, nil)
-	l.c.requestTable(l.now)
-	l.take()
+	l.requestTable()
 	l.answerTable(l.next(), table)
 	l.get(2)
 	require.Equal(t, []Dial{{Endpoint: 4, Address: "moved"}}, l.dialled())
@@ -201,8 +195,7 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 	}
 	require.True(t, l.c.endpoints.all[3].unlisted)
 	for range 8 { // requests for the table go to the endpoints in turn
-		l.c.requestTable(l.now)
-		l.take()
+		l.requestTable()
 		ask := l.next()
 		require.NotEqual(t, 3, ask.Endpoint, "it left: only if there is nobody else")
 		l.answerTable(ask, table)

@@ -71,6 +71,21 @@ func (s *script) submit(op Op) OpID {
 
 func (s *script) put() OpID { return s.submit(Op{Kind: Put, Key: []byte("k"), Value: []byte("v")}) }
 
+func (s *script) cancel(id OpID) {
+	s.c.Cancel(s.now, id)
+	s.take()
+}
+
+func (s *script) connect(ep int) {
+	s.c.Connected(s.now, ep)
+	s.take()
+}
+
+func (s *script) requestTable() {
+	s.c.requestTable(s.now)
+	s.take()
+}
+
 // next returns the oldest request that was sent and not yet read.
 func (s *script) next() Send {
 	s.t.Helper()

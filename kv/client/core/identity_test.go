@@ -63,8 +63,7 @@ func TestEndpointsThatTheTableDoesNotNameAreAsked(t *testing.T) {
 		"late": {do: func(s *script) {
 			s.next()
 			s.c.Disconnected(s.now, 2, nil)
-			s.c.Connected(s.now, 2)
-			s.take()
+			s.connect(2)
 			s.answerTable(s.next(), tableOf(1, 2, 4))
 		}},
 		"unreachable": {do: func(s *script) {
@@ -143,8 +142,7 @@ func TestNodeOfAnotherClusterIsLeftOut(t *testing.T) {
 	s := shardScript(t, 2, 2, nil)
 	write := s.putIn(2, 2)
 	require.Equal(t, 1, write.Endpoint)
-	s.c.requestTable(s.now)
-	s.take()
+	s.requestTable()
 	ask := s.next()
 	s.answer(Send{Endpoint: 1, Request: ask.Request}, &kvpb.Response{Code: kvpb.Code_OK, Table: otherTable("b")})
 	s.answerTable(s.next(), tableOf(1, 2, 2))
@@ -178,8 +176,7 @@ func TestClustersWithoutIDsAreDistinguishedByKeyPlacement(t *testing.T) {
 	s.answer(s.next(), found())
 	require.Equal(t, OK, s.completion().Outcome)
 	s.c.Disconnected(s.now, 0, nil)
-	s.c.Connected(s.now, 0)
-	s.take()
+	s.connect(0)
 	s.answerTable(s.next(), tableOf(1, 1, 4))
 	s.submit(Op{Kind: Get, Key: keyIn(4, 2, 0)})
 	require.Equal(t, uint64(testCluster), s.next().Request.ClusterId)

@@ -149,23 +149,19 @@ func TestLostSessionMovesOnlySettledWrites(t *testing.T) {
 func TestCancelByState(t *testing.T) {
 	s := newScript(t, 1, nil)
 	id := s.put()
-	s.c.Cancel(s.now, id)
-	s.take()
+	s.cancel(id)
 	s.ended(Failed, ReasonCanceled) // it waited for its session
 	s = withSession(t, 1, nil)
 	id = s.put()
 	s.code(s.next(), kvpb.Code_OVERLOADED)
-	s.c.Cancel(s.now, id)
-	s.take()
+	s.cancel(id)
 	s.ended(Failed, ReasonCanceled)
 	id = s.put()
 	s.c.Cancel(s.now, id)
-	s.c.Cancel(s.now, id) // of something completed: nothing happens
-	s.take()
+	s.cancel(id) // of something completed: nothing happens
 	s.ended(Unknown, ReasonCanceled)
 	id = s.submit(Op{Kind: Get, Key: []byte("k")})
-	s.c.Cancel(s.now, id)
-	s.take()
+	s.cancel(id)
 	s.ended(Failed, ReasonCanceled)
 	require.Empty(t, s.done)
 }

@@ -139,8 +139,7 @@ func TestPartsAreWritesLikeOthers(t *testing.T) {
 		}
 	}
 	s.code(second, kvpb.Code_CONDITION_FAILED)
-	s.c.Cancel(s.now, id)
-	s.take()
+	s.cancel(id)
 	d := s.completion()
 	require.Equal(t, []Outcome{Unknown, Unknown, Failed}, []Outcome{d.Result.Items[0].Outcome, d.Result.Items[1].Outcome, d.Result.Items[2].Outcome},
 		"the first is silent, the second was sent twice and has one senseless answer, the third waits for its session")

@@ -220,8 +220,7 @@ func TestOldTablesAreIgnored(t *testing.T) {
 	table := tableOf(5, 3, 3)
 	s.answerTable(s.next(), table)
 	ask := func(answer *kvpb.RoutingTable) {
-		s.c.requestTable(s.now)
-		s.take()
+		s.requestTable()
 		last := s.sent[len(s.sent)-1]
 		s.answerTable(last, answer)
 		s.sent = nil
@@ -280,8 +279,7 @@ func TestTableRequestsHaveTheirOwnRoundRobin(t *testing.T) {
 	for range 6 {
 		s.submit(read)
 		s.answer(s.next(), found())
-		s.c.requestTable(s.now)
-		s.take()
+		s.requestTable()
 		asked[s.sent[0].Endpoint]++
 		s.answerTable(s.next(), table)
 	}
