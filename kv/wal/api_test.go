@@ -43,8 +43,7 @@ func TestFirstFailureIsFinal(t *testing.T) {
 // Goal: a batch larger than a segment is committed, in a segment of its own.
 // Method: small, huge and small batches, opened again.
 func TestLargeBatchGetsItsOwnSegment(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	m := model{}
 	for i, size := range []int{10, 3 * DefaultSectionBytes, 10, 5000} {
 		p := persist(1, 0, 0, entries(uint64(i)*20+1, 20, 1, size/20))
@@ -168,8 +167,7 @@ func TestImpossibleHandOffsPanic(t *testing.T) {
 		{"whose generation is not lower", 1, 4, persist(3, 0, 0, nil)},
 		{"whose generation is not lower", 1, raft.MakeReplicaID(4, 0), persist(3, 0, 0, nil)},
 	} {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		commit(t, l, 1, base)
 		func() {
 			defer func() { require.Contains(t, recover(), c.says) }()

@@ -210,9 +210,7 @@ func TestPowerLossAtEveryOperation(t *testing.T) {
 // fails.
 func (c *crashed) history(t require.TestingT) {
 	do := func(g raft.GroupID, p *raft.Persist) bool {
-		b := NewBatch()
-		b.Add(g, replica3, p)
-		if c.failure = c.log.Commit(b); c.failure != nil {
+		if c.failure = c.log.Commit(batchOf(g, p)); c.failure != nil {
 			c.maybe = c.sure.with(g, p)
 			return false
 		}
@@ -249,9 +247,7 @@ func TestWhatRecoveryReturnedIsDurable(t *testing.T) {
 		c.open(t)
 		commit(t, c.log, 1, persist(1, 1, 0, entries(1, 1, 1, 10)))
 		c.disk.FailNextSync(".log")
-		b := NewBatch()
-		b.Add(1, replica3, persist(2, 2, 0, entries(2, 1, 2, 3*netsim.SectorSize)))
-		require.Error(t, c.log.Commit(b))
+		require.Error(t, c.log.Commit(batchOf(1, persist(2, 2, 0, entries(2, 1, 2, 3*netsim.SectorSize)))))
 		c.disk.Kill()
 		_, r := mustOpen(t, c.options)
 		require.Equal(t, uint64(2), r.Groups[0].Restored.LastIndex)

@@ -20,29 +20,20 @@ func newPrunedSpecimen(t testing.TB) (s *specimen, deleted map[string][]byte) {
 	s.options = testOptions(s.fs)
 	s.options.SegmentBytes = 1024
 	l, _ := mustOpen(t, s.options)
-	do := func(g raft.GroupID, p *raft.Persist) {
-		b := NewBatch()
-		b.Add(g, replica3, p)
-		require.NoError(t, l.Commit(b))
-		s.models = append(s.models, s.models[len(s.models)-1].with(g, p))
-		s.frames = append(s.frames, framePos{l.active.path, l.active.end - int64(b.Bytes()), l.active.end})
-	}
-	do(2, persist(5, 1, 0, entries(1, 2, 4, 1)))
+	s.commit(t, l, 2, persist(5, 1, 0, entries(1, 2, 4, 1)))
 	deleted = make(map[string][]byte)
 	for i := range uint64(30) {
 		p := persist(i+1, 2, i, entries(i+1, 1, i+1, 50))
 		if i > 0 && i%10 == 0 {
 			p.Mark = raft.Mark{Index: i - 7, Term: i - 7, Config: []byte("config")}
 		}
-		do(1, p)
+		s.commit(t, l, 1, p)
 		if l.Prunable() {
-			for path, data := range readDir(t, s.fs, s.options.Dir) {
-				deleted[path] = data
-			}
+			maps.Copy(deleted, readDir(t, s.fs, s.options.Dir))
 			require.NoError(t, l.Prune())
 		}
 	}
-	do(1, persist(31, 2, 30, entries(31, 1, 31, 50)))
+	s.commit(t, l, 1, persist(31, 2, 30, entries(31, 1, 31, 50)))
 	s.end = l.active.end
 	s.files = readDir(t, s.fs, s.options.Dir)
 	require.Greater(t, len(s.files), 2)
@@ -133,11 +124,7 @@ func TestMissingSegmentOfAPrunedLogIsRefused(t *testing.T) {
 func TestSegmentsBelowTheFloorAreIgnoredAndDeleted(t *testing.T) {
 	s, deleted := newPrunedSpecimen(t)
 	want := s.models[len(s.models)-1]
-	var back []string
-	for path := range deleted {
-		back = append(back, path)
-	}
-	slices.Sort(back)
+	back := slices.Sorted(maps.Keys(deleted))
 	for mask := 1; mask < 1<<len(back); mask++ {
 		o := s.damaged(t, "", nil)
 		n := 0
@@ -220,8 +207,7 @@ func TestProgramErrorsInTheLogAreRefused(t *testing.T) {
 		{"out of order", frameBatch, section(3, persist(9, 0, 0, entries(3, 1, 2, 1)))},
 		{"would go back", frameBatch, section(3, persist(2, 0, 0, nil))},
 	} {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		commit(t, l, 1, persist(3, 0, 0, entries(1, 2, 3, 1)))
 		require.NoError(t, l.rotate())
 		_, err := l.write(c.buf, c.kind)
@@ -234,8 +220,7 @@ func TestProgramErrorsInTheLogAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, c.says)
 		require.ErrorContains(t, err, "program error")
 	}
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	commit(t, l, 1, persist(3, 0, 0, entries(1, 2, 3, 1)))
 	l.groups[1].state.hard.Vote = 2
 	require.NoError(t, l.rotate())

@@ -40,11 +40,7 @@ func newSpecimen(t testing.TB, commits int, segmentBytes int64, closed bool) *sp
 		if i%2 == 1 {
 			g, p = 2, persist(i+1, 1, 0, nil)
 		}
-		b := NewBatch()
-		b.Add(g, replica3, p)
-		require.NoError(t, l.Commit(b))
-		s.models = append(s.models, s.models[i].with(g, p))
-		s.frames = append(s.frames, framePos{l.active.path, l.active.end - int64(b.Bytes()), l.active.end})
+		s.commit(t, l, g, p)
 	}
 	if closed {
 		require.NoError(t, l.Close())
@@ -52,6 +48,14 @@ func newSpecimen(t testing.TB, commits int, segmentBytes int64, closed bool) *sp
 	s.end = l.active.end
 	s.files = readDir(t, s.fs, s.options.Dir)
 	return s
+}
+
+// commit commits a hand-off to the specimen's log, and records its frame and the model after it.
+func (s *specimen) commit(t testing.TB, l *Log, g raft.GroupID, p *raft.Persist) {
+	b := batchOf(g, p)
+	require.NoError(t, l.Commit(b))
+	s.models = append(s.models, s.models[len(s.models)-1].with(g, p))
+	s.frames = append(s.frames, framePos{l.active.path, l.active.end - int64(b.Bytes()), l.active.end})
 }
 
 func readDir(t testing.TB, fs env.FS, dir string) map[string][]byte {
@@ -317,8 +321,7 @@ func TestCopiedFramesAreNotFrames(t *testing.T) {
 // other, before opening and under an open log.
 func TestFramesOfAnotherHistoryAreRefused(t *testing.T) {
 	write := func(vote uint64) (Options, *Log, string) {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		commit(t, l, 1, persist(1, vote, 0, entries(1, 1, 1, 5)))
 		commit(t, l, 1, persist(1, vote, 0, entries(2, 1, 1, 5)))
 		return o, l, l.active.path

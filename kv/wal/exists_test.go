@@ -78,8 +78,7 @@ func inPlace(t *testing.T, o *Options) []any {
 // single segment without its header.
 func TestADamagedLogExists(t *testing.T) {
 	build := func(n int) Options {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		for i := range uint64(n) {
 			commit(t, l, 1, persist(1, 2, i, entries(i+1, 1, 1, 400)))
 		}

@@ -31,8 +31,7 @@ func FuzzRecoverArbitraryBytes(f *testing.F) {
 		}
 		o := s.options
 		o.FS = newDisk()
-		require.NoError(t, o.FS.MkdirAll(o.Dir, 0o755))
-		writeFile(t, o.FS, o.FS.PathJoin(o.Dir, segmentName(1)), data)
+		onlySegment(t, &o, data)
 		l, _, err := Open(o)
 		if err != nil {
 			require.True(t, isVerdict(err), "%v", err)

@@ -33,6 +33,14 @@ func mustOpen(t testing.TB, o Options) (*Log, *Recovery) {
 	return l, r
 }
 
+// newLog creates a log with testOptions on a new disk.
+func newLog(t testing.TB) (Options, *Log) {
+	t.Helper()
+	o := testOptions(newDisk())
+	l, _ := mustOpen(t, o)
+	return o, l
+}
+
 // entries makes entries from first on, whose data encodes index and term.
 func entries(first uint64, n int, term uint64, pad int) []raft.Entry {
 	out := make([]raft.Entry, n)
@@ -47,11 +55,16 @@ func persist(term, vote, commit uint64, es []raft.Entry) *raft.Persist {
 	return &raft.Persist{State: raft.HardState{Term: term, Vote: raft.ReplicaID(vote), Commit: commit}, Entries: es}
 }
 
-func commit(t testing.TB, l *Log, g raft.GroupID, p *raft.Persist) {
-	t.Helper()
+// batchOf returns a batch with one hand-off of replica3.
+func batchOf(g raft.GroupID, p *raft.Persist) *Batch {
 	b := NewBatch()
 	b.Add(g, replica3, p)
-	require.NoError(t, l.Commit(b))
+	return b
+}
+
+func commit(t testing.TB, l *Log, g raft.GroupID, p *raft.Persist) {
+	t.Helper()
+	require.NoError(t, l.Commit(batchOf(g, p)))
 }
 
 // Goal: WAL-4, what was committed is found again, hard states and entries, across several segments

@@ -51,8 +51,7 @@ func TestMarkKeepsWhatFollowsItsEntryOnly(t *testing.T) {
 		{markAt(12, 3), entries(11, 4, 3, 1), runs(13, 3), 14},
 		{markAt(12, 3), entries(13, 1, 3, 1), runs(13, 3), 13},
 	} {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		b := NewBatch()
 		b.Add(1, replica3, persist(4, 0, 0, entries(1, 4, 1, 1)))
 		b.Add(1, replica3, persist(4, 0, 0, entries(5, 4, 2, 1)))
@@ -79,8 +78,7 @@ func TestMarkKeepsWhatFollowsItsEntryOnly(t *testing.T) {
 // Goal: a mark at or below the group's, as a restart may repeat it, changes nothing (WAL-10).
 // Method: repeat older marks with entries present.
 func TestOldMarksChangeNothing(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	p := persist(2, 0, 0, entries(1, 10, 1, 1))
 	p.Mark = markAt(5, 1)
 	commit(t, l, 1, p)
@@ -100,8 +98,7 @@ func TestOldMarksChangeNothing(t *testing.T) {
 // that the mark covers, and the mark's own (WAL-10).
 // Method: configurations at 2, 4, 6; replace from 6 on; mark at 2, then at 5.
 func TestConfigurationsInTheLogAreRestored(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	es := entries(1, 6, 1, 1)
 	for _, i := range []int{1, 3, 5} {
 		es[i].Kind = raft.EntryConfig
@@ -132,8 +129,7 @@ func TestConfigurationsInTheLogAreRestored(t *testing.T) {
 // Method: a group with a mark and entries; its next replica in the same batch as another group's
 // entries; prune; open.
 func TestAnotherReplicaStartsAnew(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	p := persist(7, 2, 9, entries(1, 20, 7, 100))
 	p.Mark = markAt(3, 7)
 	commit(t, l, 1, p)

@@ -120,9 +120,7 @@ func TestNoteIsThereBeforeTheFirstCommit(t *testing.T) {
 		var holder string // the segment with the newest commit
 		var err error
 		for i := m[1].last() + 1; err == nil; i++ {
-			b := NewBatch()
-			b.Add(1, replica3, persist(1, 2, 0, entries(i, 1, 1, 100)))
-			if err = l.Commit(b); err == nil {
+			if err = l.Commit(batchOf(1, persist(1, 2, 0, entries(i, 1, 1, 100)))); err == nil {
 				holder = l.active.path
 			}
 		}

@@ -46,8 +46,7 @@ func segments(t testing.TB, o Options) []uint64 {
 // Goal: a segment is deleted only if no group needs it, though others are done with it (WAL-9,
 // DISK-11). Method: two groups with large logs that are compacted in turn.
 func TestSegmentsStayAsLongAsAnyGroupNeedsThem(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	m := fill(t, l, model{}, 2, 20)
 	m = fill(t, l, m, 1, 12)
 	first := slices.Index(segments(t, o), 1)
@@ -72,8 +71,7 @@ func TestSegmentsStayAsLongAsAnyGroupNeedsThem(t *testing.T) {
 // replica, hard state, mark, terms (WAL-9; mutant SNAP-13). Method: compact all groups, prune to
 // the active segment; open, append, prune and open again, several times.
 func TestTheStateOfIdleGroupsSurvivesPruning(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	vote := persist(9, 7, 0, nil)
 	commit(t, l, 3, vote)
 	m := model{}.with(3, vote)
@@ -104,8 +102,7 @@ func TestFewEntriesAreCarriedForward(t *testing.T) {
 		size    int
 		carried bool
 	}{{100, true}, {4000, false}} {
-		o := testOptions(newDisk())
-		l, _ := mustOpen(t, o)
+		o, l := newLog(t)
 		p := persist(3, 1, 2, entries(1, 3, 3, c.size/3))
 		p.Entries[1].Kind = raft.EntryConfig
 		commit(t, l, 2, p)
@@ -123,8 +120,7 @@ func TestFewEntriesAreCarriedForward(t *testing.T) {
 // Goal: deleting always makes the log shorter: what is carried is a small part of what is freed.
 // Method: many idle groups beside a busy one; prune after every commit; count what is written.
 func TestCarryingCostsLessThanItFrees(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	m := model{}
 	for g := range raft.GroupID(8) {
 		p := persist(1, 0, 0, entries(1, 1, 1, 60))
@@ -219,7 +215,7 @@ func TestReadsDuringPrunes(t *testing.T) {
 		defer mu.Unlock()
 		return lo
 	}, func(got []raft.Entry, err error) bool {
-		return err == nil && len(got) > 0 || errIs(err, ErrCompacted, ErrNoEntries)
+		return err == nil && len(got) > 0 || errors.Is(err, ErrCompacted) || errors.Is(err, ErrNoEntries)
 	})
 	read(2, func() uint64 { return 1 }, func(got []raft.Entry, err error) bool {
 		return err == nil && len(got) == 2 && bytes.Equal(got[1].Data, entries(2, 1, 1, 20)[0].Data)
@@ -287,8 +283,7 @@ func TestReaderOverlappingAPruneLooksAgain(t *testing.T) {
 // runs. Method: commits, marks and prunes for several thousand batches; the index's capacity and
 // the files.
 func TestEndlessLogStaysSmall(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	for i := range uint64(5000) {
 		// Eight groups; a new term now and then, so that there are runs to forget.
 		g := raft.GroupID(i%8 + 1)
@@ -331,16 +326,11 @@ func TestCheckpointIsSmall(t *testing.T) {
 	require.Less(t, perGroup, 25.0)
 }
 
-func errIs(err error, any ...error) bool {
-	return slices.ContainsFunc(any, func(target error) bool { return errors.Is(err, target) })
-}
-
 // Goal: damage to entries that would have to be carried deletes nothing, is reported, and does not
 // stop the log. Method: flip a bit of an idle group's entry under the open log; prune, commit,
 // read.
 func TestDamagedEntriesAreNotCarried(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	commit(t, l, 2, persist(1, 0, 0, entries(1, 2, 1, 20)))
 	m := fill(t, l, model{}, 1, 10)
 	m = mark(t, l, m, 1, m[1].last())

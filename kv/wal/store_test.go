@@ -41,8 +41,7 @@ func TestInterruptedCreationTakesTheNewStoreNumber(t *testing.T) {
 	header := (&segmentHeader{version: formatVersion, cluster: 7, node: 3, number: 1, frame: 1, store: 0x1122334455667788}).encode()
 	for n := range segmentHdrSize {
 		o := testOptions(newDisk())
-		require.NoError(t, o.FS.MkdirAll(o.Dir, 0o755))
-		writeFile(t, o.FS, o.FS.PathJoin(o.Dir, segmentName(1)), header[:n])
+		onlySegment(t, &o, header[:n])
 		_, r := mustOpen(t, o)
 		require.True(t, r.Fresh)
 		require.Equal(t, o.Store, r.Store)
@@ -86,8 +85,7 @@ func TestSegmentsOfAnotherStoreAreRefused(t *testing.T) {
 // Goal: the number of the newest durable frame only grows, across restarts and pruning: it shows a
 // node that its log is an old copy. Method: fill, prune and open again.
 func TestDurableNeverGoesBack(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	require.Zero(t, l.Durable())
 	m, before := model{}, uint64(0)
 	for range 3 {

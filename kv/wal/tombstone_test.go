@@ -12,8 +12,7 @@ import (
 // a higher generation may follow it (WAL-11). Method: destroy one of two groups, prune, reopen
 // twice; then let replicas of each generation follow.
 func TestTombstoneIsForEver(t *testing.T) {
-	o := testOptions(newDisk())
-	l, _ := mustOpen(t, o)
+	o, l := newLog(t)
 	m := fill(t, l, model{}, 1, 12)
 	require.Greater(t, len(segments(t, o)), 2)
 	b := NewBatch()
