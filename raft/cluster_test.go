@@ -122,19 +122,24 @@ func (c *cluster) heal() {
 	c.agree("after the faults all replicas agree")
 }
 
+// variedBy chooses the election options and the size of buffers from a seed.
+func variedBy(seed uint64) func(*Config) {
+	return func(cfg *Config) {
+		cfg.PreVote = seed%4 != 1
+		cfg.CheckQuorum = seed%8 < 6
+		if seed%3 == 0 {
+			cfg.MaxCacheBytes, cfg.MaxAppendBytes, cfg.MaxInflightAppends = 100, 100, 2
+		}
+	}
+}
+
 // Claim: faults break no invariant and lose nothing committed; afterwards the cluster agrees.
 // Method: random schedules with every setting and tight limits, checked after each input.
 func TestClusterSafetyUnderChaos(t *testing.T) {
 	var elections, commits, reads, fetches int
 	for seed := range uint64(120) {
 		n := []int{3, 5, 3, 2, 3, 4}[seed%6]
-		c := newCluster(t, n, seed, func(cfg *Config) {
-			cfg.PreVote = seed%4 != 1
-			cfg.CheckQuorum = seed%8 < 6
-			if seed%3 == 0 {
-				cfg.MaxCacheBytes, cfg.MaxAppendBytes, cfg.MaxInflightAppends = 100, 100, 2
-			}
-		})
+		c := newCluster(t, n, seed, variedBy(seed))
 		c.lose, c.double = int(seed%3)*5, int(seed%5)*5
 		c.delay = []time.Duration{time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond}[seed%3]
 		c.syncDisk = false
@@ -157,13 +162,7 @@ func TestClusterSafetyUnderChaos(t *testing.T) {
 func TestClusterSafetyWhileTheGroupChanges(t *testing.T) {
 	var changes, restores, commits, generations int
 	for seed := range uint64(120) {
-		c := newCluster(t, []int{3, 1, 4, 2, 5}[seed%5], seed+1000, func(cfg *Config) {
-			cfg.PreVote = seed%4 != 1
-			cfg.CheckQuorum = seed%8 < 6
-			if seed%3 == 0 {
-				cfg.MaxCacheBytes, cfg.MaxAppendBytes, cfg.MaxInflightAppends = 100, 100, 2
-			}
-		})
+		c := newCluster(t, []int{3, 1, 4, 2, 5}[seed%5], seed+1000, variedBy(seed))
 		c.lose, c.double = int(seed%3)*5, int(seed%5)*5
 		c.delay = []time.Duration{time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond}[seed/3%3]
 		c.syncDisk = false

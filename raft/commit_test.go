@@ -10,8 +10,7 @@ import (
 // leader's term. Method: a quorum that has the old entries, then the new one.
 func TestOldTermsAreCommittedOnlyAlongWithOwn(t *testing.T) {
 	s := newSolo(t, 5, nil, 5, 2, 3, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	for _, from := range []ReplicaID{2, 3, 4} {
 		s.answer(Message{Type: MsgAppendResp, From: from, Term: 6, LogIndex: 3})
 	}
@@ -26,8 +25,7 @@ func TestOldTermsAreCommittedOnlyAlongWithOwn(t *testing.T) {
 // disk.
 func TestLeaderCountsItselfWhenDurable(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.mustPropose(1)
 	s.out()
 	s.get(Message{Type: MsgAppendResp, From: 2, Term: 6, LogIndex: 2})
@@ -48,8 +46,7 @@ func TestLeaderCountsItselfWhenDurable(t *testing.T) {
 // Claim (COMM-07): a single voter commits only what is durable. Method: hold its disk.
 func TestSingleVoterCommitsWhenDurable(t *testing.T) {
 	s := newSolo(t, 1, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.mustPropose(3)
 	s.out()
 	require.Equal(t, uint64(1), s.Commit())

@@ -204,8 +204,7 @@ func TestSendingIsCancelled(t *testing.T) {
 // window, compact, answer heartbeats.
 func TestStalledFollowerBehindTheLogGetsASnapshot(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 }, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.ackAll(3)
 	for range 8 {
@@ -232,8 +231,7 @@ func TestStalledFollowerBehindTheLogGetsASnapshot(t *testing.T) {
 // answer.
 func TestFetchOfCompactedEntries(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) { c.MaxCacheBytes = 1 }, 5, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.get(Message{Type: MsgAppendResp, From: 3, Term: 6, Reject: true, LogIndex: 3})
 	require.Len(t, s.out().Fetches, 1)

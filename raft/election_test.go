@@ -57,9 +57,7 @@ func TestVoteSurvivesRestart(t *testing.T) {
 	s := newSolo(t, 3, nil, 4)
 	s.get(Message{Type: MsgVote, From: 2, Term: 5})
 	state := s.out().Persist.State
-	r, err := New(testConfig(1, 3), Restored{HardState: state}, 0)
-	require.NoError(t, err)
-	again := &solo{Raft: r, t: t}
+	again := startSolo(t, testConfig(1, 3), Restored{HardState: state})
 	require.True(t, only(t, again.answer(Message{Type: MsgVote, From: 3, Term: 5}), MsgVoteResp).Reject)
 	require.False(t, only(t, again.answer(Message{Type: MsgVote, From: 2, Term: 5}), MsgVoteResp).Reject)
 }
@@ -137,8 +135,7 @@ func TestLeaderIsSticky(t *testing.T) {
 		require.Len(t, s.answer(ask), 1)
 
 		l := newSolo(t, 3, nil, 5, 5)
-		l.lead()
-		l.flush()
+		l.leadDurably()
 		ask.Term = 9
 		require.Empty(t, l.answer(ask), "a leader too")
 		require.Equal(t, Leader, l.Role())
@@ -185,8 +182,7 @@ func TestTermsCannotFreeze(t *testing.T) {
 // two, then one of four followers.
 func TestLeaderWithoutQuorumStepsDown(t *testing.T) {
 	s := newSolo(t, 5, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	beat := func(from ...ReplicaID) {
 		s.tick()
 		for _, m := range of(s.flush(), MsgHeartbeat) {

@@ -189,9 +189,7 @@ func TestViolationsCanBeReported(t *testing.T) {
 // Claim (REPL-04, REPL-22): appends from below the snapshot only count above it. Method: delayed
 // appends.
 func TestAppendBelowSnapshot(t *testing.T) {
-	r, err := New(testConfig(1, 3), Restored{HardState: HardState{Term: 5}, SnapIndex: 10, SnapTerm: 4, SnapConfig: conf(1, 2, 3), LastIndex: 10, Applied: 10}, 0)
-	require.NoError(t, err)
-	s := &solo{Raft: r, t: t}
+	s := startSolo(t, testConfig(1, 3), Restored{HardState: HardState{Term: 5}, SnapIndex: 10, SnapTerm: 4, SnapConfig: conf(1, 2, 3), LastIndex: 10, Applied: 10})
 	require.Equal(t, uint64(10), only(t, s.answer(app(5, 3, 2, 0, 2, 2)), MsgAppendResp).LogIndex)
 	require.Equal(t, uint64(10), s.LastIndex())
 	require.Equal(t, uint64(12), only(t, s.answer(app(5, 8, 4, 11, 4, 4, 5, 5)), MsgAppendResp).LogIndex)

@@ -169,8 +169,7 @@ func pushed(s *solo) *solo {
 // commit.
 func TestCheckInvariantsFindsCommitOfOlderTerm(t *testing.T) {
 	s := newSolo(t, 3, nil, 5, 2, 3)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.check()
 	s.commit = 2
 	require.ErrorContains(t, s.CheckInvariants(), "RAFT-6: entry 2 of term 3")
@@ -180,11 +179,7 @@ func TestCheckInvariantsFindsCommitOfOlderTerm(t *testing.T) {
 func TestCheckInvariantsFindsViolationsOfReadsAndTransfers(t *testing.T) {
 	leader := func() *solo { return leading(t, 3, leases) }
 	follower := func() *solo { return following(t, nil) }
-	for _, c := range []struct {
-		want   string
-		make   func() *solo
-		damage func(*solo)
-	}{
+	for _, c := range []breakage{
 		{"RAFT-10: 101 own", follower, func(s *solo) { s.reads.waiting = make([]uint64, 101) }},
 		{"RAFT-10: 0 own and 101", leader, func(s *solo) { s.reads.remote = make([]remoteRead, 101) }},
 		{"RAFT-10: 1 reads are pending but", follower, func(s *solo) { s.leader, s.reads.waiting = 0, []uint64{1} }},
@@ -200,9 +195,6 @@ func TestCheckInvariantsFindsViolationsOfReadsAndTransfers(t *testing.T) {
 			return s
 		}, func(s *solo) { s.leading.sentTimeoutNow = false }},
 	} {
-		s := c.make()
-		s.check()
-		c.damage(s)
-		require.ErrorContains(t, s.CheckInvariants(), c.want)
+		c.check(t)
 	}
 }

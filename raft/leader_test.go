@@ -65,8 +65,7 @@ func TestNewLeaderProbesWithNoOp(t *testing.T) {
 // delayed.
 func TestProposalsAreBatchedAndSentBeforeDurable(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.mustPropose(3)
 	out := s.out()
@@ -83,8 +82,7 @@ func TestPipelineIsBounded(t *testing.T) {
 		s := newSolo(t, 3, func(cfg *Config) {
 			cfg.MaxInflightAppends, cfg.MaxInflightBytes, cfg.MaxAppendBytes = c.appends, c.bytes, c.appendBytes
 		}, 5)
-		s.lead()
-		s.flush()
+		s.leadDurably()
 		s.ackAll(2)
 		s.mustPropose(20)
 		ms := to(s.flush(), 2)
@@ -107,8 +105,7 @@ func TestPipelineIsBounded(t *testing.T) {
 // responses.
 func TestMatchComesFromAnswersOnly(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.mustPropose(3)
 	s.flush()
@@ -129,13 +126,11 @@ func TestMatchComesFromAnswersOnly(t *testing.T) {
 // Claim (REPL-09): responses of an earlier term do not count. Method: an old one after re-election.
 func TestAnswersOfOldTermsDoNotCount(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	old := Message{Type: MsgAppendResp, From: 2, Term: s.Term(), LogIndex: 1}
 	s.answer(Message{Type: MsgHeartbeatResp, From: 3, Term: 8})
 	require.Equal(t, Follower, s.Role())
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.answer(old)
 	require.Zero(t, s.PeerMatch(2))
 	require.Zero(t, s.Commit())
@@ -178,8 +173,7 @@ func TestBacktrackingSkipsTerms(t *testing.T) {
 // probe.
 func TestLostProbeIsRepeated(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	for range 3 {
 		require.Len(t, only(t, s.beat(2, 0), MsgAppend).Entries, 1)
 	}
@@ -189,8 +183,7 @@ func TestLostProbeIsRepeated(t *testing.T) {
 // fill it, answer heartbeats only; then reject the probe.
 func TestStalledPipelineRecovers(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 }, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.mustPropose(4)
 	require.Len(t, to(s.flush(), 2), 2)
@@ -228,8 +221,7 @@ func TestRestartedFollowerIsNudged(t *testing.T) {
 // Claim (REPL-21): a late rejection does not rewind match. Method: reject below and above match.
 func TestLateRefusalIsIgnored(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.mustPropose(5)
 	s.flush()
 	s.ackAll(2)
@@ -242,8 +234,7 @@ func TestLateRefusalIsIgnored(t *testing.T) {
 // retried, late answers ignored, wrong ones panic. Method: a tiny cache.
 func TestOldEntriesAreFetched(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) { c.MaxCacheBytes, c.MaxAppendBytes = 1, 3*entryOverhead+3 }, 5, 5, 5, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	refuse := Message{Type: MsgAppendResp, From: 2, Term: 6, Reject: true, LogIndex: 5, HintIndex: 0}
 	s.get(refuse)
 	out := s.out()
@@ -280,8 +271,7 @@ func TestFullWindowStopsFetching(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) {
 		c.MaxCacheBytes, c.MaxAppendBytes, c.MaxInflightBytes = 1, entryOverhead+1, 2*entryOverhead+10
 	}, 5, 5, 5, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	answer := func(index uint64, size int) {
 		t.Helper()
 		fetches := s.out().Fetches
@@ -307,9 +297,7 @@ func TestFullWindowStopsFetching(t *testing.T) {
 // Claim: a follower that needs a snapshot only gets heartbeats. Method: a log that starts at a
 // snapshot.
 func TestFollowerBelowSnapshotWaits(t *testing.T) {
-	r, err := New(testConfig(1, 3), Restored{HardState: HardState{Term: 5}, SnapIndex: 10, SnapTerm: 4, SnapConfig: conf(1, 2, 3), LastIndex: 10, Applied: 10}, 0)
-	require.NoError(t, err)
-	s := &solo{Raft: r, t: t}
+	s := startSolo(t, testConfig(1, 3), Restored{HardState: HardState{Term: 5}, SnapIndex: 10, SnapTerm: 4, SnapConfig: conf(1, 2, 3), LastIndex: 10, Applied: 10})
 	s.lead()
 	require.Len(t, of(s.flush(), MsgAppend), 2)
 	require.Empty(t, to(s.answer(Message{Type: MsgAppendResp, From: 2, Term: 6, Reject: true, LogIndex: 10, HintIndex: 3, HintTerm: 1}), 2))
@@ -320,8 +308,7 @@ func TestFollowerBelowSnapshotWaits(t *testing.T) {
 // Claim (§5.1, ELEC-18): a leader steps down at a higher term at once. Method: such a response.
 func TestHigherTermDeposesLeader(t *testing.T) {
 	s := newSolo(t, 3, nil, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.get(Message{Type: MsgAppendResp, From: 3, Term: 9, Reject: true})
 	require.Equal(t, Follower, s.Role())
 	_, _, err := s.Propose(s.now, [][]byte{nil})
@@ -333,8 +320,7 @@ func TestHigherTermDeposesLeader(t *testing.T) {
 // Claim: uncommitted bytes are bounded, but one proposal always fits. Method: fill, commit, refill.
 func TestProposalsAreBounded(t *testing.T) {
 	s := newSolo(t, 3, func(c *Config) { c.MaxUncommittedBytes = 300 }, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.mustPropose(2)
 	_, _, err := s.Propose(s.now, [][]byte{make([]byte, 68)})
 	require.ErrorIs(t, err, ErrOverloaded)

@@ -90,8 +90,7 @@ func TestLeaseConfig(t *testing.T) {
 // commit.
 func TestLeaseWaitsForOwnCommit(t *testing.T) {
 	s := newSolo(t, 3, leases, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.echo(2, 1)
 	s.echo(3, 1)
 	require.True(t, s.Status().Lease)
@@ -108,8 +107,7 @@ func TestNewLeaderHasNoLease(t *testing.T) {
 	require.True(t, s.Status().Lease)
 	s.answer(Message{Type: MsgHeartbeat, From: 2, Term: 7})
 	require.False(t, s.Status().Lease)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	s.ackAll(3)
 	require.False(t, s.Status().Lease)

@@ -79,9 +79,7 @@ func TestTruncationRollsBackConfigurations(t *testing.T) {
 			s.appended(1, 1, 0, entries...)
 			if restart {
 				d := newDisk(HardState{Term: 5}, append([]Entry{{Index: 1, Term: 1}}, entries...))
-				r, err := New(testConfig(1, 3), d.restored(0), 0)
-				require.NoError(t, err)
-				s = &solo{Raft: r, t: t}
+				s = startSolo(t, testConfig(1, 3), d.restored(0))
 			}
 			require.True(t, s.Configuration().Equal(more))
 			s.flush()
@@ -143,8 +141,7 @@ func TestOneChangeAtATime(t *testing.T) {
 
 	inherited := newSolo(t, 3, nil, 5, 1)
 	inherited.appended(1, 1, 0, entryOf(2, 5, after(t, confchange.Initial([]uint64{1, 2, 3}), kinds[0])))
-	inherited.lead()
-	inherited.flush()
+	inherited.leadDurably()
 	inherited.ackTo(2, 2)
 	require.Zero(t, inherited.Commit())
 	refused(inherited)
@@ -194,8 +191,7 @@ func TestInheritedJointPhaseIsLeftWhenCommitted(t *testing.T) {
 	joint := after(t, confchange.Initial([]uint64{1, 2, 3}), change(confchange.Remove, 3))
 	s := newSolo(t, 3, nil, 5, 1)
 	s.appended(1, 1, 0, entryOf(2, 5, joint))
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackTo(2, 2)
 	require.True(t, s.Configuration().Joint())
 	require.Equal(t, uint64(3), s.LastIndex())
@@ -203,14 +199,11 @@ func TestInheritedJointPhaseIsLeftWhenCommitted(t *testing.T) {
 	require.Equal(t, []uint64{3, 4}, []uint64{s.Commit(), s.ConfigIndex()})
 	require.Equal(t, "voters(1 2)", s.Configuration().String())
 
-	r, err := New(testConfig(1, 3), Restored{
+	s = startSolo(t, testConfig(1, 3), Restored{
 		HardState: HardState{Term: 5}, SnapIndex: 10, SnapTerm: 4, SnapConfig: joint.Append(nil), LastIndex: 10, Applied: 10,
-	}, 0)
-	require.NoError(t, err)
-	s = &solo{Raft: r, t: t}
+	})
 	require.True(t, s.Configuration().Joint())
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	require.True(t, s.Configuration().Joint(), "a new leader does not know yet that it may")
 	s.ackAll(2)
 	require.Equal(t, "voters(1 2)", s.Configuration().String())
@@ -281,9 +274,7 @@ func TestLearnersCountForNothing(t *testing.T) {
 // newLearner is a replica that was added later and has nothing yet.
 func newLearner(t *testing.T) *solo {
 	cfg := testConfig(1, 0)
-	r, err := New(cfg, Restored{}, 0)
-	require.NoError(t, err)
-	return &solo{Raft: r, t: t}
+	return startSolo(t, cfg, Restored{})
 }
 
 // Claim (ELEC-11, ELEC-16): only voters campaign. Method: new replicas, learners and demoted

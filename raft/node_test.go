@@ -28,6 +28,11 @@ func newSolo(t *testing.T, n int, change func(*Config), term uint64, terms ...ui
 	}
 	restored := d.restored(0)
 	restored.Tail = d.Entries
+	return startSolo(t, cfg, restored)
+}
+
+// startSolo starts a replica from a restored state.
+func startSolo(t *testing.T, cfg Config, restored Restored) *solo {
 	r, err := New(cfg, restored, 0)
 	require.NoError(t, err)
 	return &solo{Raft: r, t: t}
@@ -95,6 +100,12 @@ func (s *solo) lead() {
 		s.flushUntilVotes()
 	}
 	require.Equal(s.t, Leader, s.Role())
+}
+
+// leadDurably wins an election, completes the new leader's writes and discards its messages.
+func (s *solo) leadDurably() {
+	s.lead()
+	s.flush()
 }
 
 func (s *solo) flushUntilVotes() {

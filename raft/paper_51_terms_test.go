@@ -30,12 +30,7 @@ func TestPaper51_LargerTermIsTakenOverByEveryRole(t *testing.T) {
 		for _, m := range fromTerm(9) {
 			t.Run(fmt.Sprint(role, m.Type), func(t *testing.T) {
 				l := newLone(t, 3, 4, []uint64{1, 4})
-				switch role {
-				case raft.Candidate:
-					l.timeout()
-				case raft.Leader:
-					l.lead()
-				}
+				l.become(role)
 				require.Equal(t, role, l.r.Role())
 				l.receive(m)
 				require.Equal(t, raft.Follower, l.r.Role())
@@ -57,12 +52,7 @@ func TestPaper51_StaleRequestsAreRefused(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(role, m.Type), func(t *testing.T) {
 				l := newLone(t, 3, 4, []uint64{1, 1})
-				switch role {
-				case raft.Candidate:
-					l.timeout()
-				case raft.Leader:
-					l.lead()
-				}
+				l.become(role)
 				before, log := l.r.Status(), l.terms()
 				deadline := l.r.Deadline()
 				answers := l.receive(m)
@@ -142,8 +132,7 @@ func TestPaperFig2_PersistentStateIsDurableBeforeAnswering(t *testing.T) {
 func TestPaperFig2_PersistentStateSurvivesRestart(t *testing.T) {
 	c := group(t, 3, plain)
 	elect(t, c, 1)
-	_, err := c.Propose(1, "a")
-	require.NoError(t, err)
+	propose(t, c, 1, "a")
 	c.Stabilize()
 	log := c.Log(1)
 	c.Crash(1)

@@ -65,8 +65,7 @@ func TestPaper53_EntryCommitsOnAMajority(t *testing.T) {
 func TestPaper53_FollowersLearnWhatIsCommitted(t *testing.T) {
 	c := group(t, 3, plain)
 	leader := elect(t, c, 1)
-	_, err := c.Propose(1, "a", "b", "c")
-	require.NoError(t, err)
+	propose(t, c, 1, "a", "b", "c")
 	c.Stabilize()
 	require.Equal(t, uint64(4), leader.Commit())
 	require.Less(t, c.Raft(2).Commit(), uint64(4), "followers do not know yet")
@@ -287,8 +286,7 @@ func TestPaper53_SlowFollowerIsRetriedAndDelaysNothing(t *testing.T) {
 	leader := elect(t, c, 1)
 	c.Crash(3)
 	for i := range 20 {
-		first, err := c.Propose(1, fmt.Sprint(i))
-		require.NoError(t, err)
+		first := propose(t, c, 1, fmt.Sprint(i))
 		c.Stabilize()
 		require.Equal(t, first, leader.Commit())
 		c.Run(c.Now() + heartbeat)

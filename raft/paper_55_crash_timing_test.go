@@ -52,8 +52,7 @@ func TestPaper55_DuplicatedMailChangesNothing(t *testing.T) {
 		c.Tick(1)
 		deliver()
 		for i := range 5 {
-			_, err := c.Propose(1, fmt.Sprint(i))
-			require.NoError(t, err)
+			propose(t, c, 1, fmt.Sprint(i))
 			deliver()
 		}
 		c.Tick(1)
@@ -74,8 +73,7 @@ func TestPaper55_DuplicatedMailChangesNothing(t *testing.T) {
 func TestPaper55_CrashBetweenWorkAndAnswer(t *testing.T) {
 	c := group(t, 2)
 	leader := elect(t, c, 1)
-	_, err := c.Propose(1, "a", "b")
-	require.NoError(t, err)
+	propose(t, c, 1, "a", "b")
 	c.Deliver(rafttest.Selection{To: 2})
 	c.Drop(rafttest.Selection{From: 2})
 	c.Crash(2)

@@ -85,8 +85,7 @@ func TestPaper6_RemovedLeaderGoesWhenTheNewConfigurationIsCommitted(t *testing.T
 	c.Deliver(rafttest.Selection{From: 3})
 	require.Equal(t, last, c.Raft(1).Commit())
 	require.Equal(t, raft.Leader, c.Raft(1).Role(), "it still has to end the joint phase")
-	_, err := c.Propose(1, "meanwhile")
-	require.NoError(t, err)
+	propose(t, c, 1, "meanwhile")
 	c.Run(c.Now() + 5*election)
 	require.Equal(t, raft.Follower, c.Raft(1).Role())
 	require.Equal(t, raft.Never, c.Raft(1).Deadline())
@@ -145,8 +144,7 @@ func TestPaper7_FollowerFarBehindGetsASnapshot(t *testing.T) {
 	elect(t, c, 1)
 	c.Crash(3)
 	for range 5 {
-		_, err := c.Propose(1, "a", "b")
-		require.NoError(t, err)
+		propose(t, c, 1, "a", "b")
 		c.Stabilize()
 	}
 	c.Compact(1, c.Raft(1).Applied())

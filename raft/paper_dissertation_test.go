@@ -172,8 +172,7 @@ func TestDissertation64_ReadNeedsARoundThatBeganAfterIt(t *testing.T) {
 func TestDissertation64_ReadsShareRoundsAndWriteNothing(t *testing.T) {
 	c := group(t, 3, full)
 	r := elect(t, c, 1)
-	_, err := c.Propose(1, "a")
-	require.NoError(t, err)
+	propose(t, c, 1, "a")
 	c.Stabilize()
 	last := r.LastIndex()
 	for id := uint64(1); id <= 100; id++ {
@@ -197,8 +196,7 @@ func TestDissertation64_DeposedLeaderServesNoRead(t *testing.T) {
 	c.Isolate(1)
 	c.Tick(2)
 	c.Stabilize()
-	_, err := c.Propose(2, "new")
-	require.NoError(t, err)
+	propose(t, c, 2, "new")
 	c.Stabilize()
 	require.Equal(t, raft.Leader, old.Role())
 	c.Heal()

@@ -138,6 +138,16 @@ func (l *lone) lead() []raft.Message {
 	return sent
 }
 
+// become takes a follower to the role.
+func (l *lone) become(role raft.Role) {
+	switch role {
+	case raft.Candidate:
+		l.timeout()
+	case raft.Leader:
+		l.lead()
+	}
+}
+
 // ack is a follower's answer that it durably holds everything up to index.
 func (l *lone) ack(from raft.ReplicaID, index uint64) []raft.Message {
 	return l.receive(raft.Message{Type: raft.MsgAppendResp, From: from, Term: l.r.Term(), LogIndex: index})
@@ -207,6 +217,13 @@ func elect(t *testing.T, c *rafttest.Cluster, id raft.ReplicaID) *raft.Raft {
 	c.Stabilize()
 	require.Equal(t, raft.Leader, c.Raft(id).Role())
 	return c.Raft(id)
+}
+
+// propose proposes commands at a leader, and returns the index of the first one.
+func propose(t *testing.T, c *rafttest.Cluster, id raft.ReplicaID, payloads ...string) uint64 {
+	first, err := c.Propose(id, payloads...)
+	require.NoError(t, err)
+	return first
 }
 
 // leaderOf returns the leader of the highest term, nil if there is none.

@@ -255,8 +255,7 @@ func TestInvalidQuiesceMessagesAreDropped(t *testing.T) {
 // Goal: a group of one quiesces when it is idle. Method: an incomplete write.
 func TestLoneReplicaQuiesces(t *testing.T) {
 	s := newSolo(t, 1, sleepy, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.SetApplied(1)
 	led := s.quiescence.lastActivity
 	require.Equal(t, led+testQuiesce, s.Deadline())
@@ -274,8 +273,7 @@ func TestLoneReplicaQuiesces(t *testing.T) {
 	require.Equal(t, Never, s.Deadline())
 
 	off := newSolo(t, 1, nil, 5)
-	off.lead()
-	off.flush()
+	off.leadDurably()
 	require.Equal(t, Never, off.Deadline())
 	require.False(t, off.Quiescent())
 }

@@ -300,8 +300,7 @@ func TestUnfitLeaderDoesNotStayQuiescent(t *testing.T) {
 	require.True(t, f.Quiescent())
 
 	lone := newSolo(t, 1, sleepy, 5)
-	lone.lead()
-	lone.flush()
+	lone.leadDurably()
 	lone.SetApplied(1)
 	lone.now += testElection
 	lone.tick()

@@ -132,8 +132,7 @@ func TestForeignReadAnswersAreIgnored(t *testing.T) {
 // new leader; echoes before and after its commit.
 func TestLeaderConfirmsFollowersReads(t *testing.T) {
 	s := newSolo(t, 3, nil, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	ask := Message{Type: MsgReadIndex, From: 2, Term: 6, Round: 77}
 	s.Read(s.now, 1)
 	require.Empty(t, s.answer(ask))

@@ -14,8 +14,7 @@ func (s *solo) echo(from ReplicaID, round uint64) {
 // leading returns a leader of n that has committed its no-op, at rest.
 func leading(t *testing.T, n int, change func(*Config)) *solo {
 	s := newSolo(t, n, change, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	for i := range n / 2 {
 		s.ackAll(ReplicaID(i + 2))
 	}
@@ -132,8 +131,7 @@ func TestReadsShareRounds(t *testing.T) {
 // after.
 func TestReadWaitsForOwnCommit(t *testing.T) {
 	s := newSolo(t, 3, nil, 5, 5, 5)
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.Read(s.now, 1)
 	require.Empty(t, s.out().Messages)
 	s.echo(2, 1)

@@ -286,8 +286,7 @@ func TestNoLeaseAfterTimeoutNow(t *testing.T) {
 		require.False(t, lease(), "the word may still arrive")
 	}
 	s.answer(Message{Type: MsgHeartbeat, From: 2, Term: 7})
-	s.lead()
-	s.flush()
+	s.leadDurably()
 	s.ackAll(2)
 	require.True(t, lease())
 }
