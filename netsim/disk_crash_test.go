@@ -82,8 +82,7 @@ func crashed(t *testing.T, cfg DiskConfig, check func(rt *rapid.T, v *versions, 
 		syncDir(rt, d, "/")
 		v := &versions{list: [][]byte{nil}, whole: []int{0}}
 		for range rapid.IntRange(1, 3).Draw(rt, "rounds") {
-			f, err := d.OpenReadWrite("f")
-			require.NoError(rt, err)
+			f := openReadWrite(rt, d, "f")
 			scribble(rt, f, v)
 			require.Equal(rt, string(v.last()), get(rt, d, "f"))
 			certain, ok := d.DurableBytes("f")
@@ -311,9 +310,8 @@ func TestLossesAreKeyedByDiskAndFile(t *testing.T) {
 			if name == "a" && !other {
 				continue
 			}
-			f, err := d.OpenReadWrite(name)
-			require.NoError(t, err)
-			_, err = f.Write(slices.Repeat([]byte("x"), 100*SectorSize))
+			f := openReadWrite(t, d, name)
+			_, err := f.Write(slices.Repeat([]byte("x"), 100*SectorSize))
 			require.NoError(t, err)
 		}
 		d.PowerLoss()

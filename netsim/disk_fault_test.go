@@ -16,9 +16,7 @@ func synced(t *testing.T, content string) (*Disk, env.File) {
 	d := NewDisk(1, DiskConfig{Keep: []float64{0}})
 	put(t, d, "f", content, true)
 	syncDir(t, d, "/")
-	f, err := d.OpenReadWrite("f")
-	require.NoError(t, err)
-	return d, f
+	return d, openReadWrite(t, d, "f")
 }
 
 // Goal: a failing write writes nothing, or half when told to, and only as often as told. Method:
@@ -47,8 +45,7 @@ func TestFailingWrites(t *testing.T) {
 func TestAFailedSyncDropsDirtyData(t *testing.T) {
 	for _, keepDirty := range []bool{false, true} {
 		d, f := synced(t, "old")
-		_, err := f.Write([]byte("new"))
-		require.NoError(t, err)
+		write(t, f, "new")
 		d.FailNextSync("f").KeepDirty = keepDirty
 		require.ErrorIs(t, f.Sync(), syscall.EIO)
 		require.NoError(t, f.Sync())
@@ -99,15 +96,13 @@ func TestFaultsHitWhatTheyName(t *testing.T) {
 	_, err := f.Read(make([]byte, 1))
 	require.ErrorIs(t, err, syscall.EIO)
 	d.FailNextWrite("other")
-	_, err = f.Write([]byte("z"))
-	require.NoError(t, err)
+	write(t, f, "z")
 }
 
 // Goal: a lying disk claims success and does nothing. Method: lie about a sync, then about a write.
 func TestLies(t *testing.T) {
 	d, f := synced(t, "old")
-	_, err := f.Write([]byte("new"))
-	require.NoError(t, err)
+	write(t, f, "new")
 	lie := d.Inject(Fault{Ops: OpSync, Lie: true})
 	require.NoError(t, f.Sync())
 	d.Eject(lie)
@@ -126,10 +121,8 @@ func TestLies(t *testing.T) {
 func TestMisdirectedWrites(t *testing.T) {
 	d, f := synced(t, strings.Repeat(".", 8))
 	d.Misdirect(Misdirection{Match: "f", Delta: 4})
-	_, err := f.WriteAt([]byte("ab"), 0)
-	require.NoError(t, err)
-	_, err = f.WriteAt([]byte("c"), 2)
-	require.NoError(t, err)
+	writeAt(t, f, "ab", 0)
+	writeAt(t, f, "c", 2)
 	require.Equal(t, "..c.ab..", get(t, d, "f"))
 	require.NoError(t, f.Sync())
 	d.PowerLoss()
@@ -162,8 +155,7 @@ func TestDamageAtRest(t *testing.T) {
 // Goal: audits distinguish visible from durable data, per file. Method: synced, unsynced, renamed.
 func TestAudits(t *testing.T) {
 	d, f := synced(t, "old")
-	_, err := f.Write([]byte("newer"))
-	require.NoError(t, err)
+	write(t, f, "newer")
 	put(t, d, "g", "nameless", true)
 	require.Equal(t, []FileState{
 		{Path: "/f", Size: 5, DurableSize: 3, DurableName: true, UnsyncedSize: 5},
@@ -185,8 +177,7 @@ func TestAudits(t *testing.T) {
 // it. Method: read all, change all, compare the disk.
 func TestChangesOfTheDurableViewStayInIt(t *testing.T) {
 	d, f := synced(t, "old")
-	_, err := f.Write([]byte("new"))
-	require.NoError(t, err)
+	write(t, f, "new")
 	put(t, d, "g", "x", true)
 	v := d.DurableView()
 	names, err := v.List("/")
@@ -194,13 +185,10 @@ func TestChangesOfTheDurableViewStayInIt(t *testing.T) {
 	require.Equal(t, []string{"f"}, names)
 	require.Equal(t, "old", get(t, v, "f"))
 	before := d.Files()
-	w, err := v.OpenReadWrite("f")
-	require.NoError(t, err)
-	_, err = w.WriteAt([]byte("A"), 1)
-	require.NoError(t, err)
+	w := openReadWrite(t, v, "f")
+	writeAt(t, w, "A", 1)
 	require.Equal(t, "oAd", get(t, v, "f"))
-	_, err = w.WriteAt([]byte("longer"), 2)
-	require.NoError(t, err)
+	writeAt(t, w, "longer", 2)
 	require.NoError(t, w.Sync())
 	require.Equal(t, "oAlonger", get(t, v, "f"))
 	put(t, v, "h", "y", true)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"slices"
 	"syscall"
 	"testing"
@@ -20,8 +21,7 @@ import (
 func put(t require.TestingT, d env.FS, name, content string, sync bool) {
 	f, err := d.Create(name)
 	require.NoError(t, err)
-	_, err = f.Write([]byte(content))
-	require.NoError(t, err)
+	write(t, f, content)
 	if sync {
 		require.NoError(t, f.Sync())
 	}
@@ -39,6 +39,22 @@ func get(t require.TestingT, d env.FS, name string) string {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	return string(b)
+}
+
+func openReadWrite(t require.TestingT, d env.FS, name string) env.File {
+	f, err := d.OpenReadWrite(name)
+	require.NoError(t, err)
+	return f
+}
+
+func write(t require.TestingT, f env.File, content string) {
+	_, err := f.Write([]byte(content))
+	require.NoError(t, err)
+}
+
+func writeAt(t require.TestingT, f env.File, content string, off int64) {
+	_, err := f.WriteAt([]byte(content), off)
+	require.NoError(t, err)
 }
 
 func syncDir(t require.TestingT, d env.FS, name string) { require.NoError(t, d.SyncDir(name)) }
@@ -136,11 +152,7 @@ func (w *twin) step() {
 		w.open(kind, w.name("name"))
 	case "write", "writeat", "readat", "sync":
 		if len(w.files) > 0 {
-			names := make([]string, 0, len(w.files))
-			for n := range w.files {
-				names = append(names, n)
-			}
-			slices.Sort(names)
+			names := slices.Sorted(maps.Keys(w.files))
 			name := rapid.SampledFrom(names).Draw(w.t, "file")
 			w.use(kind, w.files[name], rapid.Int64Range(0, 3000).Draw(w.t, "off"), rapid.SliceOfN(rapid.Byte(), 1, 700).Draw(w.t, "bytes"))
 		}
@@ -235,10 +247,8 @@ func TestAPowerLossTakesWhatWasNotSynced(t *testing.T) {
 		put(t, d, "nameless", "synced", true)
 		require.NoError(t, d.Rename("a", "b"))
 		require.NoError(t, d.Remove("c"))
-		f, err := d.OpenReadWrite("b")
-		require.NoError(t, err)
-		_, err = f.Write([]byte("NEW and longer"))
-		require.NoError(t, err)
+		f := openReadWrite(t, d, "b")
+		write(t, f, "NEW and longer")
 		d.PowerLoss()
 		got := []string{get(t, d, "a"), get(t, d, "b"), get(t, d, "c"), get(t, d, "nameless")}
 		s := d.Stats()
