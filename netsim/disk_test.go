@@ -315,13 +315,13 @@ func TestTheFuseCountsMutatingOperations(t *testing.T) {
 // four removals, of which it counts every other one.
 func TestTheFuseWaitsForAnOperation(t *testing.T) {
 	for _, c := range []struct {
-		fuse  Fuse
-		there []string
+		fuse    Fuse
+		removed int
 	}{
-		{Fuse{Ops: OpRemove, Match: "log/"}, []string{"a0", "a1", "log"}},
-		{Fuse{Ops: OpRemove, Match: "log/", Pass: 1}, []string{"a1", "log"}},
-		{Fuse{Ops: OpRemove, Match: "log/", Pass: 1, After: true}, []string{"a1"}},
-		{Fuse{Ops: OpRename}, nil},
+		{Fuse{Ops: OpRemove, Match: "log/"}, 0},
+		{Fuse{Ops: OpRemove, Match: "log/", Pass: 1}, 2},
+		{Fuse{Ops: OpRemove, Match: "log/", Pass: 1, After: true}, 3},
+		{Fuse{Ops: OpRename}, 4},
 	} {
 		d := NewDisk(1, DiskConfig{Keep: []float64{1}})
 		require.NoError(t, d.MkdirAll("log", 0o755))
@@ -336,8 +336,8 @@ func TestTheFuseWaitsForAnOperation(t *testing.T) {
 				removed++
 			}
 		}
-		require.Equal(t, map[int]int{3: 0, 2: 2, 1: 3, 0: 4}[len(c.there)], removed, "%+v", c.fuse)
-		require.Equal(t, c.there == nil, d.FuseArmed())
+		require.Equal(t, c.removed, removed, "%+v", c.fuse)
+		require.Equal(t, c.fuse.Ops == OpRename, d.FuseArmed())
 	}
 }
 

@@ -85,7 +85,8 @@ func TestEventsComeInOrderOfTimeThenOfScheduling(t *testing.T) {
 		at := env.Instant((i * 7919) % 10)
 		add(at, fmt.Sprintf("%d/%02d", at, i))
 	}
-	require.False(t, w.RunUntil(4) && w.Now() != 4)
+	require.True(t, w.RunUntil(4))
+	require.EqualValues(t, 4, w.Now())
 	for _, s := range got {
 		require.LessOrEqual(t, s[:1], "4")
 	}

@@ -279,8 +279,6 @@ func TestVerifyFindsEveryDamage(t *testing.T) {
 		r.do(put(0, 0, "z", "z"))
 		x, err := source(t).m.Export()
 		require.NoError(t, err)
-		id := stageID(x)
-		id.Index += 10
 		s, err := r.m.Stage(stageID(x))
 		require.NoError(t, err)
 		copyChunks(t, x, s, 1, 4)

@@ -313,12 +313,12 @@ func tablePartitions(t *placement.State) []placement.Partition {
 // Goal: the members of a partition cannot be changed manually.
 func TestMembersOfAPartitionAreNotChangedByHand(t *testing.T) {
 	r := formed(t, 1)
+	var resp *kvpb.ChangeMembersResponse
 	r.n.ChangeMembers(&kvpb.ChangeMembersRequest{
 		Partition: 1, Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: 1}},
-	}, func(resp *kvpb.ChangeMembersResponse) {
-		require.Equal(t, kvpb.Code_INVALID, resp.Code)
-		require.Contains(t, resp.Message, "cluster drain")
-	})
+	}, func(got *kvpb.ChangeMembersResponse) { resp = got })
+	require.Equal(t, kvpb.Code_INVALID, resp.GetCode())
+	require.Contains(t, resp.Message, "cluster drain")
 }
 
 // Goal: idle groups do not keep log segments. Method: write much more than CompactBytes to one of

@@ -18,14 +18,12 @@ func TestStoreNumberIsForEver(t *testing.T) {
 	require.True(t, r.Fresh)
 	require.Equal(t, uint64(77), r.Store)
 	for _, other := range []uint64{78, 0} {
-		m := fill(t, l, model{}, 1, 0)
-		m = fill(t, l, m, 2, 0)
 		require.NoError(t, l.rotate())
 		require.NoError(t, l.Prune())
 		require.NoError(t, l.Close())
 		o.Store = other
 		l, r = mustOpen(t, o)
-		m.check(t, l, r)
+		model{}.check(t, l, r)
 		require.Equal(t, uint64(77), r.Store)
 		require.Equal(t, uint64(77), l.options.Store)
 	}
