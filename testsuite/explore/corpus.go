@@ -80,7 +80,7 @@ func (c Corpus) Save(dir string) error {
 	wanted := make(map[string]bool)
 	for i := range c {
 		path := planFile(dir, c[i].Seed)
-		wanted[path] = true
+		wanted[filepath.Base(path)] = true
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
@@ -88,10 +88,11 @@ func (c Corpus) Save(dir string) error {
 			return fmt.Errorf("explore: keeping the plan of seed %d: %w", c[i].Seed, err)
 		}
 	}
-	there, err := filepath.Glob(filepath.Join(dir, "plan-*.json"))
-	for _, path := range there {
-		if !wanted[path] {
-			err = errors.Join(err, os.Remove(path))
+	// The directory is not part of the pattern, because its name may contain wildcards.
+	there, err := fs.Glob(os.DirFS(dir), "plan-*.json")
+	for _, name := range there {
+		if !wanted[name] {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 		}
 	}
 	if err != nil {

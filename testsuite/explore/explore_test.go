@@ -2,6 +2,7 @@ package explore
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -111,6 +112,22 @@ func TestCorpusSurvivesItsFiles(t *testing.T) {
 	require.NoFileExists(t, planFile(dir, 1))
 	require.NoError(t, os.WriteFile(planFile(dir, 2), []byte("{"), 0o600))
 	require.ErrorContains(t, again.Load(dir), "seed 2")
+}
+
+// Goal: saving removes stale plans from its own directory and from no other. Method: directories
+// whose names are patterns, one of which matches a neighbor.
+func TestCorpusDirectoryIsNotAPattern(t *testing.T) {
+	root := t.TempDir()
+	c := Corpus{{Seed: 1, plan: plan.Draw(1)}}
+	neighbor := filepath.Join(root, "hunt1")
+	require.NoError(t, c.Save(neighbor))
+	for _, name := range []string{"hunt[1]", "hunt["} {
+		dir := filepath.Join(root, name)
+		require.NoError(t, c.Save(dir))
+		require.NoError(t, Corpus{}.Save(dir))
+		require.NoFileExists(t, planFile(dir, 1))
+		require.FileExists(t, planFile(neighbor, 1))
+	}
 }
 
 // Goal: an incomplete explorer is refused. Method: leave out each part.
