@@ -139,6 +139,15 @@ func (c *Cluster) Alive(number int) *Member {
 	return m
 }
 
+// Running yields the incarnations that run and serve, in the order of their numbers.
+func (c *Cluster) Running(yield func(*Member) bool) {
+	for number := 1; number <= c.Size(); number++ {
+		if m := c.Alive(number); m != nil && !yield(m) {
+			return
+		}
+	}
+}
+
 // Leader is the node that leads in the highest term, 0 if none does; in a sharded cluster that of
 // the metadata group.
 func (c *Cluster) Leader() int {
@@ -151,13 +160,12 @@ func (c *Cluster) Leader() int {
 // LeaderOf is the node that leads a group in the highest term, 0 if none does.
 func (c *Cluster) LeaderOf(group raft.GroupID) int {
 	leader, term := 0, uint64(0)
-	for i := range c.members {
-		m := c.Alive(i + 1)
-		if m == nil || m.Replica(group) == nil || m.Replica(group).Stopped() {
+	for m := range c.Running {
+		if m.Replica(group) == nil || m.Replica(group).Stopped() {
 			continue
 		}
 		if r := m.Replica(group).Raft(); r.Role() == raft.Leader && r.Term() > term {
-			leader, term = i+1, r.Term()
+			leader, term = m.Number, r.Term()
 		}
 	}
 	return leader

@@ -7,6 +7,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/node/control"
+	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -98,4 +100,15 @@ func (c *Cluster) DurableImage(number int, group raft.GroupID) (*Image, error) {
 		return machine.Open(group, img.replica, engine, NodeLimits(c.plan).Limits)
 	})
 	return img, nil
+}
+
+// DurableTable returns the partition table that a node would have after a power loss now, or nil if
+// it would have none.
+func (c *Cluster) DurableTable(number int) (*placement.State, error) {
+	disk := c.procs[number-1].Disk().DurableView()
+	engine, err := memory.Open(disk, disk.PathJoin(dataDir, datadir.EngineDir), memory.Options{})
+	if err != nil {
+		return nil, err
+	}
+	return control.ReadTable(engine)
 }

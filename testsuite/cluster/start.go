@@ -187,8 +187,5 @@ func (c *Cluster) Wipe(number int) {
 	p := c.procs[number-1]
 	p.Crash(netsim.PowerLoss)
 	p.Disk().Wipe()
-	if c.wiped == nil {
-		c.wiped = make(map[int]bool)
-	}
 	c.wiped[number] = true
 }

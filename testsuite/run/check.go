@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -85,12 +86,7 @@ func (r *runner) collect(h *history.History) {
 		e.Add(q.Counter(), r.cluster.Quirked(q))
 	}
 	stats := r.world.Stats().Map()
-	names := make([]string, 0, len(stats))
-	for name := range stats {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(stats)) {
 		e.Add("world "+name, int64(stats[name]))
 	}
 }
@@ -147,9 +143,7 @@ func MustPass(t T, planJSON string) {
 		t.Errorf("%v", err)
 		return
 	}
-	switch v := Execute(p, Options{}).Verdict; v.Outcome {
-	case verdict.Pass, verdict.Vacuous:
-	default:
+	if v := Execute(p, Options{}).Verdict; !Sound(&v) {
 		t.Errorf("the plan ended in %s:\n%s", v.Outcome, strings.Join(v.Reasons, "\n"))
 	}
 }

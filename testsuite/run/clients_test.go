@@ -15,13 +15,9 @@ import (
 
 // underClientFault executes a plan of a second with two clients, the first of which has a fault
 // from 300 ms on, and returns the first client's operations that were called while it was on.
-func underClientFault(t *testing.T, f plan.Fault) (r *Result, during []history.Operation) {
-	f.At, f.For, f.Param = 300*time.Millisecond, 400*time.Millisecond, 1
-	p := quiet(f)
-	p.Clients = 2
-	for i := range p.Operations {
-		p.Operations[i].Client = 1 + i%2
-	}
+func underClientFault(t *testing.T, kind plan.FaultKind) (r *Result, during []history.Operation) {
+	p := suited(kind)
+	f := p.Faults[0]
 	r = mustPass(t, p, Options{})
 	require.EqualValues(t, 1, r.Verdict.Evidence.Count(f.Kind.Counter()), "it bites")
 	for _, op := range r.History.Operations {
@@ -37,7 +33,7 @@ func underClientFault(t *testing.T, f plan.Fault) (r *Result, during []history.O
 // Goal: a client that loses all answers gets none before the fault ends (WORK-1). Method: when its
 // operations return.
 func TestDeafClientLearnsNothing(t *testing.T) {
-	_, during := underClientFault(t, plan.Fault{Kind: plan.DeafClient})
+	_, during := underClientFault(t, plan.DeafClient)
 	require.NotEmpty(t, during)
 	for _, op := range during {
 		require.GreaterOrEqual(t, time.Duration(op.ReturnTime), 700*time.Millisecond)
@@ -47,7 +43,7 @@ func TestDeafClientLearnsNothing(t *testing.T) {
 // Goal: a client that cannot reach the leader tries other nodes. Method: cut it off from the
 // leader; nothing is answered meanwhile, everything afterwards.
 func TestDivertedClientTriesOthers(t *testing.T) {
-	_, during := underClientFault(t, plan.Fault{Kind: plan.DivertClient, Leader: true, Targets: []int{1}})
+	_, during := underClientFault(t, plan.DivertClient)
 	require.NotEmpty(t, during)
 	for _, op := range during {
 		require.Equal(t, history.OK, op.Outcome)
@@ -56,7 +52,7 @@ func TestDivertedClientTriesOthers(t *testing.T) {
 
 // Goal: a paused client calls nothing. Method: look for calls.
 func TestSilentClientCallsNothing(t *testing.T) {
-	_, during := underClientFault(t, plan.Fault{Kind: plan.SilentClient})
+	_, during := underClientFault(t, plan.SilentClient)
 	require.Empty(t, during)
 }
 

@@ -111,10 +111,6 @@ func clockCourse(t *testing.T, kind plan.FaultKind) map[time.Duration]int {
 	f := &p.Faults[0]
 	f.Leader, f.Targets, f.Param = false, []int{2}, 5000
 	seen := map[time.Duration]int{}
-	// Writes reach all nodes, so that the target's clock is read.
-	for i := range p.Operations {
-		p.Operations[i].Client = 1 + i%p.Clients
-	}
 	Execute(p, Options{LookEvery: 5 * time.Millisecond, Look: func(now time.Duration, c *cluster.Cluster) {
 		off := time.Duration(c.Process(2).Host().WallNow() - c.Process(1).Host().WallNow())
 		if now < f.At || now > f.At+f.For {

@@ -254,8 +254,7 @@ func (n *nemesis) Stray(client int) { n.clients.Stray(client) }
 // strayed is called for each response to a stray request. wrong is "" if the response is correct.
 func (n *nemesis) strayed(client int, wrong string) {
 	if wrong != "" && (n.mute == nil || !n.mute(OracleRouting)) {
-		n.violate(verdict.Violationf(OracleRouting, "stray-request", "client %d %s", client, wrong))
-		n.world.Stop()
+		n.abort(verdict.Violationf(OracleRouting, "stray-request", "client %d %s", client, wrong))
 		return
 	}
 	for _, a := range n.active {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -33,24 +34,20 @@ func (r *runner) unrepaired() string {
 	if config.Joint() {
 		return fmt.Sprintf("the joint configuration %v was not left", config)
 	}
-	for number := 1; number <= r.cluster.Size(); number++ {
-		m := r.cluster.Alive(number)
-		if m == nil {
-			continue
-		}
-		member, ok := config.OnNode(uint64(number))
+	for m := range r.cluster.Running {
+		member, ok := config.OnNode(uint64(m.Number))
 		rep := m.Replica(node.TheGroup)
 		if !ok {
 			if rep != nil && r.asks(rep.Raft(), &config) {
-				return fmt.Sprintf("node %d was removed, and still asks for votes", number)
+				return fmt.Sprintf("node %d was removed, and still asks for votes", m.Number)
 			}
 			continue
 		}
 		switch {
 		case rep == nil || rep.ID() != raft.ReplicaID(member.ID):
-			return fmt.Sprintf("node %d lacks replica %d.%d", number, number, raft.ReplicaID(member.ID).Generation())
+			return fmt.Sprintf("node %d lacks replica %d.%d", m.Number, m.Number, raft.ReplicaID(member.ID).Generation())
 		case member.Promote:
-			return fmt.Sprintf("node %d waits for its promotion", number)
+			return fmt.Sprintf("node %d waits for its promotion", m.Number)
 		}
 	}
 	return cmp.Or(r.behindLevel(&config), r.behind(), r.clients.Lagging())
@@ -92,7 +89,7 @@ func (r *runner) behind() string {
 		}
 		for _, member := range core.CommittedConfiguration().Members {
 			m := r.cluster.Alive(int(raft.ReplicaID(member.ID).Node()))
-			if m == nil || m.Failed() != nil {
+			if m == nil {
 				continue
 			}
 			rep := m.Replica(group)
@@ -123,11 +120,9 @@ func (p *repairing) inProgress(r *runner) bool {
 		return false
 	}
 	progress := uint64(0)
-	for number := 1; number <= r.cluster.Size(); number++ {
-		if m := r.cluster.Alive(number); m != nil {
-			for rep := range m.Replicas() {
-				progress += rep.Raft().Durable() + rep.Raft().Commit() + rep.Raft().ConfigIndex() + rep.Raft().Term()
-			}
+	for m := range r.cluster.Running {
+		for rep := range m.Replicas() {
+			progress += rep.Raft().Durable() + rep.Raft().Commit() + rep.Raft().ConfigIndex() + rep.Raft().Term()
 		}
 	}
 	now := time.Duration(r.world.Now())
@@ -150,11 +145,9 @@ func placementBound(p *plan.Plan) time.Duration {
 // table is the newest table of the running nodes, nil if there is none.
 func (r *runner) table() *placement.State {
 	var newest *placement.State
-	for number := 1; number <= r.cluster.Size(); number++ {
-		if m := r.cluster.Alive(number); m != nil {
-			if t := m.Table(); t != nil && (newest == nil || t.Version > newest.Version) {
-				newest = t
-			}
+	for m := range r.cluster.Running {
+		if t := m.Table(); t != nil && (newest == nil || t.Version > newest.Version) {
+			newest = t
 		}
 	}
 	return newest
@@ -175,8 +168,8 @@ func (r *runner) unplaced() string {
 			return fmt.Sprintf("group %d (epoch %d, target nodes %v): %s", t.Partitions[i].Group, t.Partitions[i].Epoch, t.Partitions[i].Replicas, wrong)
 		}
 	}
-	for number := 1; number <= r.cluster.Size(); number++ {
-		if orphan := r.orphan(t, number); orphan != "" {
+	for m := range r.cluster.Running {
+		if orphan := r.orphan(t, m); orphan != "" {
 			return orphan
 		}
 	}
@@ -257,11 +250,8 @@ func known(t *placement.State, c confchange.Config) (n int) {
 }
 
 // orphan returns a replica that a node has but should not have, or the reverse.
-func (r *runner) orphan(t *placement.State, number int) string {
-	m := r.cluster.Alive(number)
-	if m == nil {
-		return ""
-	}
+func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
+	number := m.Number
 	if t.Users != nil && t.Node(uint64(number)) == nil {
 		// A table with users goes only to nodes that it lists (NODE-30), and without it this node
 		// cannot tell who may order it to destroy a replica (NODE-19). It cleans up when it joins.

@@ -3,24 +3,7 @@ package run
 import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
-
-// executeBoth executes a plan and then, if the run was sound, the plan of the cluster that a backup
-// is restored into. The second run starts at time 0 again.
-func executeBoth(p *plan.Plan, o Options) *Result {
-	first := execute(p, o, sabotage{}, nil)
-	if p.Restored == nil || first.exported == nil || !Sound(&first.Verdict) {
-		return first
-	}
-	if o.Restores != nil {
-		o.Restores()
-	}
-	if o.Events != nil {
-		o.Events.Reset()
-	}
-	return first.then(execute(p.Restored, o, sabotage{}, first.exported))
-}
 
 // Sound reports whether all checks of a run were made, and none of them found a violation.
 func Sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }

@@ -67,8 +67,7 @@ type Result struct {
 	HealedAt time.Duration
 	Events   uint64
 	// Undecided are the checks that reached their bounds, and Requirements are what the evidence
-	// must
-	// show for the run to be conclusive.
+	// must show for the run to be conclusive.
 	Undecided    []string
 	Requirements []verdict.Requirement
 	// exported is the input of the second cluster, or nil.
@@ -99,8 +98,21 @@ type runner struct {
 	committed map[raft.GroupID]uint64
 }
 
-// Execute runs a plan and checks the run. The plan must be valid.
-func Execute(p *plan.Plan, o Options) *Result { return executeBoth(p, o) }
+// Execute runs a plan, which must be valid, and checks the run. If the run was sound, the plan of
+// the cluster that a backup is restored into runs next, starting at time 0 again.
+func Execute(p *plan.Plan, o Options) *Result {
+	first := execute(p, o, sabotage{}, nil)
+	if p.Restored == nil || first.exported == nil || !Sound(&first.Verdict) {
+		return first
+	}
+	if o.Restores != nil {
+		o.Restores()
+	}
+	if o.Events != nil {
+		o.Events.Reset()
+	}
+	return first.then(execute(p.Restored, o, sabotage{}, first.exported))
+}
 
 // sabotage disables effects, so that tests can see that the verdict then is not pass.
 type sabotage struct {
@@ -193,7 +205,7 @@ func (r *runner) phases(o *Options) {
 		}
 	}
 	for repair := (repairing{}); repair.inProgress(r); {
-		if !r.world.RunUntil(r.world.Now().Add(100 * time.Millisecond)) {
+		if !r.pass(100 * time.Millisecond) {
 			return
 		}
 	}
@@ -239,8 +251,7 @@ func (r *runner) violate(v *verdict.Violation) {
 
 // panicked turns a panic of a node or client into a violation.
 func (r *runner) panicked(p *netsim.Process, value any, stack []byte) {
-	r.violate(verdict.Violationf(OracleCrash, panicAspect(value), "process %d panicked: %v\n%s", p.ID(), value, stack))
-	r.world.Stop()
+	r.abort(verdict.Violationf(OracleCrash, panicAspect(value), "process %d panicked: %v\n%s", p.ID(), value, stack))
 }
 
 // panicAspect is the message of a panic without numbers.
@@ -264,8 +275,7 @@ func (r *runner) booted(p *netsim.Process, err error) {
 	if err == nil || r.nemesis.mayNotBoot(p) {
 		return
 	}
-	r.violate(verdict.Violationf("recovery", "does-not-start", "process %d cannot start: %v", p.ID(), err))
-	r.world.Stop()
+	r.abort(verdict.Violationf("recovery", "does-not-start", "process %d cannot start: %v", p.ID(), err))
 }
 
 func worldConfig(p *plan.Plan) netsim.Config {

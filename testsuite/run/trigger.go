@@ -28,14 +28,10 @@ func (n *nemesis) await(f *plan.Fault) {
 // triggered returns the node that a trigger is about if any group is in that state, and 0
 // otherwise.
 func (n *nemesis) triggered(m plan.Trigger) int {
-	for number := 1; number <= n.cluster.Size(); number++ {
-		member := n.cluster.Alive(number)
-		if member == nil {
-			continue
-		}
+	for member := range n.cluster.Running {
 		for rep := range member.Replicas() {
 			if m == plan.DuringReception && rep.SnapshotReceiver().StagedBytes() > 0 {
-				return number
+				return member.Number
 			}
 			if id := concerned(rep.Raft(), m); id != 0 {
 				return int(id.Node())

@@ -67,19 +67,15 @@ func (r *runner) behindLevel(config *confchange.Config) string {
 	if r.plan.Upgrade == nil || len(r.plan.StayDead) > 0 {
 		return ""
 	}
-	for number := 1; number <= r.cluster.Size(); number++ {
-		m := r.cluster.Alive(number)
-		if m == nil {
-			continue
-		}
+	for m := range r.cluster.Running {
 		if config != nil {
-			if _, ok := config.OnNode(uint64(number)); !ok {
+			if _, ok := config.OnNode(uint64(m.Number)); !ok {
 				continue
 			}
 		}
 		for rep := range m.Replicas() {
 			if level, _ := rep.Level(); level < feature.MaxLevel && !r.neverAdded(rep) {
-				return fmt.Sprintf("group %d has feature level %d on node %d", rep.Group(), level, number)
+				return fmt.Sprintf("group %d has feature level %d on node %d", rep.Group(), level, m.Number)
 			}
 		}
 	}

@@ -98,10 +98,8 @@ func TestEveryNemesisThatDoesNothingIsVacuous(t *testing.T) {
 	for _, kind := range plan.Kinds() {
 		t.Run(kind.Name, func(t *testing.T) {
 			p := suited(kind)
-			require.NoError(t, p.Validate())
 			require.NoError(t, p.Fair())
-			bites := Execute(p, Options{}).Verdict
-			require.Equal(t, verdict.Pass, bites.Outcome, "%v", bites.Reasons)
+			bites := mustPass(t, p, Options{}).Verdict
 			require.EqualValues(t, 1, bites.Evidence.Count(kind.Counter()))
 			idle := execute(p, Options{}, sabotage{kinds: map[plan.FaultKind]bool{kind: true}}, nil).Verdict
 			require.Equal(t, verdict.Vacuous, idle.Outcome, "%v", idle.Reasons)

@@ -2,6 +2,7 @@ package week
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"unsafe"
 )
@@ -41,12 +42,7 @@ func (w *walker) enter(at unsafe.Pointer, t reflect.Type, size uintptr) bool {
 }
 
 func isOutside(t reflect.Type) bool {
-	for _, part := range outside {
-		if strings.Contains(t.PkgPath()+"/", part) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(outside, func(part string) bool { return strings.Contains(t.PkgPath()+"/", part) })
 }
 
 // walk counts what v points to, not v itself.

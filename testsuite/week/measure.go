@@ -63,10 +63,8 @@ func Measure(p *plan.Plan, every time.Duration) *Result {
 	}
 	r.Run = run.Execute(p, run.Options{LookEvery: every, Look: func(now time.Duration, c *cluster.Cluster) {
 		third := &r.Thirds[min(2, 3*now/p.HealAt)]
-		for number := 1; number <= c.Size(); number++ {
-			if m := c.Alive(number); m != nil {
-				third.add(look(c, m))
-			}
+		for m := range c.Running {
+			third.add(look(c, m))
 		}
 	}})
 	return r
