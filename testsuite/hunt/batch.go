@@ -37,7 +37,8 @@ type planned struct {
 	failed *run.Result
 }
 
-// Hunt runs the next seeds, up to the end of the batch. It reports whether they were all run.
+// Hunt runs the next seeds, up to the end of the batch. It reports whether they were all run. An
+// interrupted batch leaves no trace: the campaign is unchanged, and h.Failed is not called.
 func (c *Campaign) Hunt(seeds uint64, h Hunter) bool {
 	begin := time.Now()
 	batch := c.choose(min(seeds, Batch-c.Done%Batch))

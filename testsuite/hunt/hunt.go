@@ -89,9 +89,7 @@ func Run(o Options) *Report {
 		wg   sync.WaitGroup
 	)
 	for range max(o.Workers, 1) {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for !stop.Load() && !o.stopped() {
 				i := next.Add(1) - 1
 				if i >= o.Seeds {
@@ -114,7 +112,7 @@ func Run(o Options) *Report {
 				}
 				mu.Unlock()
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	return report

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -68,15 +67,11 @@ func (k Known) addVerdict(name string) error {
 const maxListBytes = 8 << 20
 
 func (k Known) addList(name string) error {
-	text, err := bounded.ReadFile(name, maxListBytes)
+	list, err := bounded.ReadFile(name, maxListBytes)
 	if err != nil {
 		return err
 	}
-	return k.readList(bytes.NewReader(text), name)
-}
-
-func (k Known) readList(r io.Reader, name string) error {
-	lines := bufio.NewScanner(r)
+	lines := bufio.NewScanner(bytes.NewReader(list))
 	for n := 1; lines.Scan(); n++ {
 		text, _, _ := strings.Cut(lines.Text(), "#")
 		if text = strings.TrimSpace(text); text == "" {

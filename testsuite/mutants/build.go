@@ -86,9 +86,9 @@ func (b *Builder) build(ctx context.Context, pkg, program string, flags ...strin
 	return b.goCommand(ctx, pkg, "run", append(flags, "-exec=cp", pkg, program)...)
 }
 
-// hunter returns the hunter with all bugs.
-func (b *Builder) hunter(ctx context.Context) (string, error) {
-	return b.once("hunter", func(program string) error { return b.Build(ctx, hunterPackage, program) })
+// planted returns the command in a package, built with all bugs.
+func (b *Builder) planted(ctx context.Context, pkg string) (string, error) {
+	return b.once("command "+pkg, func(program string) error { return b.Build(ctx, pkg, program) })
 }
 
 // cleanHunter returns the hunter that is built from the unchanged source.

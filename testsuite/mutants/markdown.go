@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 )
@@ -89,7 +90,7 @@ func (s *Score) Fired() []string {
 			continue
 		}
 		name := "`" + h.Found.Fingerprint + "`"
-		if !strings.Contains(strings.Join(list, " "), name) {
+		if !slices.Contains(list, name) {
 			list = append(list, name)
 		}
 	}

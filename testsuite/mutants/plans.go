@@ -33,10 +33,8 @@ func (b *Builder) readKept(dir string, m *Mutant) (*plan.Plan, error) {
 	p, _, err := run.ReadPlan(filepath.Join(b.root, dir, m.planFile()))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	} else if err != nil {
-		return nil, err
 	}
-	return p, nil
+	return p, err
 }
 
 // replayKept runs the kept plan of a mutant. It returns nil if there is no plan, or if the plan no

@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -75,33 +76,37 @@ func (s *Score) Status() string {
 }
 
 // quantiles returns the median and the maximum over the hunts.
-func (s *Score) quantiles(figure func(*Report) float64) (median, worst float64) {
-	var all []float64
-	for _, h := range s.Hunts {
+func quantiles[T cmp.Ordered](hunts []*Report, figure func(*Report) T) (middle, worst T) {
+	var all []T
+	for _, h := range hunts {
+		worst = max(worst, figure(h))
 		all = append(all, figure(h))
 	}
-	if len(all) == 0 {
-		return 0, 0
+	return median(all), worst
+}
+
+// median sorts a list and returns its lower median, or zero if the list is empty.
+func median[T cmp.Ordered](list []T) (middle T) {
+	if len(list) == 0 {
+		return middle
 	}
-	slices.Sort(all)
-	return all[(len(all)-1)/2], all[len(all)-1]
+	slices.Sort(list)
+	return list[(len(list)-1)/2]
 }
 
 // Seeds is the number of seeds needed: median and maximum over the ranges.
 func (s *Score) Seeds() (median, worst float64) {
-	return s.quantiles(func(r *Report) float64 { return float64(r.Runs) })
+	return quantiles(s.Hunts, func(r *Report) float64 { return float64(r.Runs) })
 }
 
 // CPU is the CPU time needed.
 func (s *Score) CPU() (median, worst time.Duration) {
-	m, w := s.quantiles(func(r *Report) float64 { return float64(r.CPU) })
-	return time.Duration(m), time.Duration(w)
+	return quantiles(s.Hunts, func(r *Report) time.Duration { return r.CPU })
 }
 
 // Virtual is the simulated time needed.
 func (s *Score) Virtual() (median, worst time.Duration) {
-	m, w := s.quantiles(func(r *Report) float64 { return float64(r.Report.Virtual) })
-	return time.Duration(m), time.Duration(w)
+	return quantiles(s.Hunts, func(r *Report) time.Duration { return r.Virtual })
 }
 
 // Summary says how many mutants were found, separately for each origin, and how many of them by

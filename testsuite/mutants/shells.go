@@ -138,8 +138,3 @@ func (b *Builder) trial(ctx context.Context, m *Mutant, p *plan.Plan) (hits int,
 	}
 	return hits, nil
 }
-
-// planted returns the command in a package, built with all bugs.
-func (b *Builder) planted(ctx context.Context, pkg string) (string, error) {
-	return b.once("command "+pkg, func(program string) error { return b.Build(ctx, pkg, program) })
-}

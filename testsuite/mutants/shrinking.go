@@ -1,11 +1,11 @@
 package mutants
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -144,22 +144,11 @@ func WriteShrinkTable(w io.Writer, o *ShrinkOptions, list []*Shrinking) error {
 		if s.Mutant.Sharded {
 			partitions = arrow(r.Before.Partitions, r.After.Partitions)
 		}
-		bound := r.Bound
-		if bound == "" {
-			bound = "nothing left to try"
-		}
+		bound := cmp.Or(r.Bound, "nothing left to try")
 		fmt.Fprintf(&b, "| %s | `%s` | %d | %s | %s | %s | %s | %s | %d | %s | %s | %s |\n", s.Mutant.ID+mark(s.Mutant), r.Fingerprint, s.Report.Found.Seed,
 			arrow(r.Before.Operations, r.After.Operations), arrow(r.Before.Faults, r.After.Faults), arrow(r.Before.Clients, r.After.Clients),
 			arrow(r.Before.Nodes+r.Before.Spares, r.After.Nodes+r.After.Spares), partitions, r.Runs, short(s.Report.ShrinkCPU), bound, s.Clean)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-func median(list []int) int {
-	if len(list) == 0 {
-		return 0
-	}
-	slices.Sort(list)
-	return list[(len(list)-1)/2]
 }

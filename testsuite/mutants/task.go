@@ -98,7 +98,7 @@ func (b *Builder) hunt(ctx context.Context, m *Mutant, t Task) (*Report, error) 
 	if t.Testbed != Simulation {
 		return b.huntInShells(ctx, m, t)
 	}
-	program, err := b.hunter(ctx)
+	program, err := b.planted(ctx, hunterPackage)
 	if err != nil {
 		return nil, err
 	}

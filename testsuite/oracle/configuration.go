@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -84,7 +85,7 @@ func (o *Configurations) of(group uint64) *configurations {
 func (o *Configurations) ObserveCommitted(r Replica, index uint64, c Membership) *verdict.Violation {
 	g := o.of(r.Group)
 	i, known := slices.BinarySearchFunc(g.history, index, func(c configuration, index uint64) int {
-		return compare(c.index, index)
+		return cmp.Compare(c.index, index)
 	})
 	if known {
 		if first := &g.history[i]; !slices.Equal(first.members, c) {
@@ -108,16 +109,6 @@ func (o *Configurations) ObserveCommitted(r Replica, index uint64, c Membership)
 	}
 	g.history = append(g.history, configuration{index: index, node: r.Node, members: c})
 	return v
-}
-
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // step returns a violation if the change from one committed configuration to the next is illegal.

@@ -37,16 +37,8 @@ func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 }
 
 func configOf(c confchange.Config) Config {
-	var config Config
-	for i := range c.Members {
-		if c.Members[i].Voter {
-			config.Voters = append(config.Voters, c.Members[i].ID)
-		}
-		if c.Members[i].Outgoing {
-			config.Outgoing = append(config.Outgoing, c.Members[i].ID)
-		}
-	}
-	return config
+	members := membersOf(c)
+	return Config{Voters: members.voters(), Outgoing: members.outgoing()}
 }
 
 func (o *groupWatch) finish() {

@@ -66,7 +66,9 @@ type Change struct {
 func (o *Oracle) KeepHistory() {
 	if !o.keepHistory {
 		o.keepHistory = true
-		o.each(func(g *groupWatch) { g.history = o.newHistory(raft.GroupID(g.id)) })
+		for _, g := range o.groups {
+			g.history = o.newHistory(raft.GroupID(g.id))
+		}
 	}
 }
 

@@ -101,13 +101,6 @@ func (o *Oracle) group(id raft.GroupID) *groupWatch {
 	return g
 }
 
-// each calls fn for each group, in order.
-func (o *Oracle) each(fn func(*groupWatch)) {
-	for _, g := range o.groups {
-		fn(g)
-	}
-}
-
 // Check reports a violation, unless it is nil, its oracle is muted, or another was reported before.
 func (o *Oracle) Check(v *verdict.Violation) {
 	if v == nil || o.done || o.Mute != nil && o.Mute(v.Oracle) {
@@ -124,7 +117,7 @@ func (o *Oracle) Recovered(m *cluster.Member) {
 	again := o.stores[m.Number] != 0 && o.stores[m.Number] != store && o.Damaged(m.Number)
 	o.stores[m.Number] = store
 	o.turns[m.Number] = 0
-	o.each(func(g *groupWatch) {
+	for _, g := range o.groups {
 		if w := g.nodes[m.Number]; w != nil && again && !g.configs.Ever(of(w.replica)) {
 			// Its votes and acknowledgements are lost with its log. If the entry that added it is
 			// lost too, another replica may get its id in the new log; if it becomes a member all
@@ -132,7 +125,7 @@ func (o *Oracle) Recovered(m *cluster.Member) {
 			g.recovery.Forget(of(w.replica))
 		}
 		g.nodes[m.Number] = nil
-	})
+	}
 	for rep := range m.Replicas() {
 		o.group(rep.Group()).recovered(m, rep)
 	}
@@ -223,7 +216,9 @@ func (o *Oracle) AuditDue() bool { return o.acks >= o.auditEvery }
 
 // Finish checks at the end of a run that all audited writes are still durable on a quorum.
 func (o *Oracle) Finish() {
-	o.each(func(g *groupWatch) { g.finish() })
+	for _, g := range o.groups {
+		g.finish()
+	}
 }
 
 var _ cluster.Watcher = (*Oracle)(nil)

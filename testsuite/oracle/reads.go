@@ -56,15 +56,15 @@ func (o *Oracle) followRead(m *cluster.Member, req *kvpb.Request) (answered func
 // unsharded cluster counts as partition 1.
 func (o *Oracle) Committed() []uint64 {
 	var out []uint64
-	o.each(func(g *groupWatch) {
+	for _, g := range o.groups {
 		if g.id == uint64(placement.MetaGroup) {
-			return
+			continue
 		}
 		for uint64(len(out)) <= g.id {
 			out = append(out, 0)
 		}
 		out[g.id] = g.newestCommit
-	})
+	}
 	return out
 }
 

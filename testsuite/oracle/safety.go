@@ -1,6 +1,8 @@
 package oracle
 
 import (
+	"maps"
+
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
@@ -147,11 +149,7 @@ func (first origin) compare(r Replica, e Entry, now origin) *verdict.Violation {
 // more. Appends there are not checked from now on.
 func (o *LogMatching) Forget(group, upTo uint64) {
 	perGroup(o.groups, group).forget(upTo)
-	for key := range o.more {
-		if key.group == group && key.index <= upTo {
-			delete(o.more, key)
-		}
-	}
+	maps.DeleteFunc(o.more, func(key groupEntry, _ origin) bool { return key.group == group && key.index <= upTo })
 }
 
 // LeaderCompleteness checks that an entry committed in a term is in the logs of the leaders of all

@@ -1,6 +1,10 @@
 package oracle
 
-import "github.com/holdfastdb/holdfast/checker/verdict"
+import (
+	"maps"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+)
 
 type groupIndex struct{ group, index uint64 }
 
@@ -33,9 +37,5 @@ func (o *StateHash) ObserveStateHash(r Replica, index, hash uint64) *verdict.Vio
 
 // Forget drops a group's hashes up to an index.
 func (o *StateHash) Forget(group, upTo uint64) {
-	for key := range o.hashes {
-		if key.group == group && key.index <= upTo {
-			delete(o.hashes, key)
-		}
-	}
+	maps.DeleteFunc(o.hashes, func(key groupIndex, _ hashOf) bool { return key.group == group && key.index <= upTo })
 }

@@ -143,12 +143,7 @@ func (p *Plan) takeOperations(other *Plan) {
 // the same plan if there are none.
 func (p *Plan) Without(c Class) *Plan {
 	q := p.Clone()
-	q.Faults = q.Faults[:0]
-	for _, f := range p.Faults {
-		if f.Kind.Class != c {
-			q.Faults = append(q.Faults, f)
-		}
-	}
+	q.Faults = slices.DeleteFunc(q.Faults, func(f Fault) bool { return f.Kind.Class == c })
 	switch c {
 	case ClassProcess:
 		q.StayDead = nil

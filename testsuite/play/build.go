@@ -142,7 +142,7 @@ func (b *builder) finish() (*plan.Plan, error) {
 	for _, f := range b.faults {
 		p.Faults = append(p.Faults, *f)
 	}
-	slices.SortStableFunc(p.Faults, func(x, y plan.Fault) int { return cmp.Compare(x.At, y.At) })
+	p.SortFaults()
 	slices.SortStableFunc(p.Operations, func(x, y plan.Operation) int { return cmp.Compare(x.At, y.At) })
 	if err := p.Validate(); err != nil {
 		return nil, errors.Join(errors.New("the script cannot be executed"), err)

@@ -1,7 +1,6 @@
 package play
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -180,9 +179,4 @@ func until[T any](list []T, end int64, began, ended func(*T) *int64) []T {
 		}
 	}
 	return list
-}
-
-// order sorts the lists that come from several sources.
-func (r *Recording) order() {
-	slices.SortStableFunc(r.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 }

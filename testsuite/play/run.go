@@ -2,6 +2,7 @@ package play
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -59,7 +60,8 @@ func record(p *plan.Plan, final bool) *Recording {
 	if !final {
 		rec.trim(rec.Healed)
 	}
-	rec.order()
+	// The events come from several sources.
+	slices.SortStableFunc(rec.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return rec
 }
 

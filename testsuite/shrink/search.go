@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -290,17 +291,10 @@ func (s *search) allowed(p *plan.Plan) bool {
 
 // execute runs candidates concurrently.
 func (s *search) execute(list []candidate) {
-	workers := max(s.o.Workers, 1)
-	for len(list) > 0 {
-		batch := list[:min(workers, len(list))]
-		list = list[len(batch):]
+	for batch := range slices.Chunk(list, max(s.o.Workers, 1)) {
 		var wg sync.WaitGroup
 		for i := range batch {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
-				batch[i].seen = s.o.Probe(batch[i].plan)
-			}()
+			wg.Go(func() { batch[i].seen = s.o.Probe(batch[i].plan) })
 		}
 		wg.Wait()
 		for i := range batch {

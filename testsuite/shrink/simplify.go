@@ -15,11 +15,7 @@ func simplifications() []pass {
 		passes = append(passes, passesOf(w.Simplifications())...)
 	}
 	return append(passes, []pass{
-		{"plain faults", func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				plainFault(&p.Faults[i])
-			}
-		}},
+		eachFault("plain faults", plainFault),
 		{"name the leader", func(p *plan.Plan) int { return len(aims(p)) }, func(p *plan.Plan, from, to int) {
 			for _, a := range aims(p)[from:to] {
 				p.Faults[a.fault].Leader = false
@@ -28,6 +24,15 @@ func simplifications() []pass {
 		}},
 		{"short names", func(*plan.Plan) int { return 2 }, shortNames},
 	}...)
+}
+
+// eachFault makes a pass that changes faults.
+func eachFault(name string, change func(f *plan.Fault)) pass {
+	return pass{name, func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
+		for i := from; i < to; i++ {
+			change(&p.Faults[i])
+		}
+	}}
 }
 
 // plainFault replaces a fault by a simpler one.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -250,12 +251,7 @@ func (s *story) accused(key string) bool {
 	if s.result.Linear == nil {
 		return false
 	}
-	for i := range s.result.Linear.Findings {
-		if s.result.Linear.Findings[i].Key == key {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.result.Linear.Findings, func(f linear.Finding) bool { return f.Key == key })
 }
 
 // mostSteps bounds the story; the middle of a longer one is left out.

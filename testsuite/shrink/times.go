@@ -31,17 +31,10 @@ func (s *search) times() []pass {
 	gaps := func(name string, most time.Duration) pass {
 		return pass{name, func(p *plan.Plan) int { return len(startTimes(p)) }, func(p *plan.Plan, from, to int) { closeGaps(p, from, to, most) }}
 	}
-	faults := func(name string, change func(f *plan.Fault)) pass {
-		return pass{name, func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				change(&p.Faults[i])
-			}
-		}}
-	}
 	return []pass{
 		gaps("close gaps", longGap), gaps("close gaps more", shortGap),
-		faults("shorten faults", func(f *plan.Fault) { f.For = min(f.For, 10*ms) }),
-		faults("halve faults", func(f *plan.Fault) {
+		eachFault("shorten faults", func(f *plan.Fault) { f.For = min(f.For, 10*ms) }),
+		eachFault("halve faults", func(f *plan.Fault) {
 			if f.For > 10*ms {
 				f.For = (f.For / 2).Round(ms)
 			}
