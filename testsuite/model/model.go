@@ -42,7 +42,7 @@ type Config struct {
 func ConfigFor(l *machine.Limits) Config {
 	return Config{
 		SweepBudget: l.MaxSweep, MaxLeases: l.MaxLeases,
-		Sessions:    SessionLimits{TTL: l.SessionTTL, Count: l.MaxSessions, Window: l.SessionWindow, Results: l.MaxSavedResults},
+		Sessions: SessionLimits{TTL: l.SessionTTL, Count: l.MaxSessions, Window: l.SessionWindow, Results: l.MaxSavedResults},
 	}
 }
 
