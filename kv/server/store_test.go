@@ -206,7 +206,7 @@ func checkStoreRanges(t *testing.T, s storeClient) {
 	require.Equal(t, []storepb.Event_Kind{storepb.Event_PUT, storepb.Event_DELETE}, kinds)
 }
 
-// PLAIN-2, PLAIN-6: bad requests are rejected with advice, and are marked as not applied.
+// PLAIN-2: bad requests are rejected with advice, and are marked as not applied.
 func TestStoreRejectsBadRequests(t *testing.T) {
 	t.Parallel()
 	_, via := storeCluster(t, 1, nil)

@@ -32,7 +32,7 @@ func (s storeClient) fill(lease, prefix string, n int) error {
 	return errOf(s.txn(nil, ops...))
 }
 
-// PLAIN-7: whichever call reports the end of a lease, and whichever part has ended first, nothing
+// PLAIN-6: whichever call reports the end of a lease, and whichever part has ended first, nothing
 // of the lease is left by then.
 func TestNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 	t.Parallel()

@@ -33,8 +33,6 @@
 //	         node runs. No call gives up a place for which another call has returned the lock.
 //	PLAIN-5  Every call but a watch has a time limit. A stopping node ends watches and waiting calls
 //	         at once, and a node that is cut off soon ends all calls.
-//	PLAIN-7  From feature level 8 on, a call reports that a lease has ended only after all keys of
+//	PLAIN-6  From feature level 8 on, a call reports that a lease has ended only after all keys of
 //	         the lease have been deleted.
-//
-// PLAIN-6 belongs to package store.
 package service

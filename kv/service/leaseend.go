@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// endLease ends a lease in all of its partitions, and waits until its keys are gone (PLAIN-7).
+// endLease ends a lease in all of its partitions, and waits until its keys are gone (PLAIN-6).
 // found is set if anything was left of it.
 func (s *Service) endLease(ctx context.Context, c *client.Client, id uint64) (found bool, err error) {
 	layout, err := c.Layout(ctx)

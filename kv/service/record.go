@@ -88,7 +88,7 @@ func (x *Execution) findLease(ctx context.Context, id uint64) (*lease, error) {
 }
 
 // readLease is like findLease, but deletes what remains of a lease that has ended, and then returns
-// errNoLease (PLAIN-7).
+// errNoLease (PLAIN-6).
 func (x *Execution) readLease(ctx context.Context, id uint64) (*lease, error) {
 	l, err := x.findLease(ctx, id)
 	if err == errLeaseRemains {

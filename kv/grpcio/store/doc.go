@@ -2,8 +2,6 @@
 // other languages use a cluster without knowing about partitions or sessions. It only translates:
 // package service authorizes, admits and executes the calls, and keeps their leases and locks.
 //
-// # Invariants
-//
-//	PLAIN-6  A request with a field that the node does not know is rejected, because ignoring a
-//	         condition or an option could do harm.
+// A request with a field that the node does not know is rejected, because ignoring a condition or
+// an option could do harm.
 package store

@@ -50,7 +50,7 @@ func invalidf(format string, args ...any) error {
 	return service.Errorf(service.Invalid, format, args...)
 }
 
-// checkKnown rejects a message that has an unknown field at any depth (PLAIN-6).
+// checkKnown rejects a message that has an unknown field at any depth.
 func checkKnown(m proto.Message) (err error) {
 	message := m.ProtoReflect()
 	if len(message.GetUnknown()) > 0 {
