@@ -247,13 +247,19 @@ func TestStoreNamesTheMissingFeatureLevel(t *testing.T) {
 	_, via := storeCluster(t, 1, func(cfg *Config) { cfg.Tuning.MaxLevel = feature.LevelRestore })
 	s, ctx, key := via[1], t.Context(), []byte("k")
 	require.NoError(t, s.put("k", "1", ""))
-	for _, err := range []error{
+	// Each cluster hashes keys differently, so a few keys could all be in one partition.
+	var puts []*storepb.Operation
+	for _, key := range numberedKeys("spread", 32) {
+		puts = append(puts, putOp(string(key), "", ""))
+	}
+	for i, err := range []error{
 		errOf(s.Increment(ctx, &storepb.IncrementRequest{Key: key})),
 		errOf(s.GetTTL(ctx, &storepb.GetTTLRequest{Key: key})),
-		errOf(s.txn(nil, putOp("a", "", ""), putOp("b", "", ""), putOp("c", "", ""), putOp("d", "", ""), putOp("e", "", ""), putOp("f", "", ""))),
+		errOf(s.txn(nil, puts...)),
 		errOf(s.GrantLease(ctx, &storepb.GrantLeaseRequest{TtlMs: hourMs})),
 		errOf(s.lock(ctx, "job", "8000000000000001", 0)),
 	} {
+		require.Error(t, err, "call %d", i)
 		requireRejected(t, err, codes.FailedPrecondition, "holdfast cluster upgrade")
 	}
 	require.EqualValues(t, 1, must(s.DeleteRange(ctx, &storepb.DeleteRangeRequest{AllKeys: true})).Deleted)
