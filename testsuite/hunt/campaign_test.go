@@ -53,7 +53,7 @@ func TestShardsAddUpToTheWhole(t *testing.T) {
 // of them within a batch, which is dropped.
 func TestCampaignsAreDeterministic(t *testing.T) {
 	t.Parallel()
-	scope, batch := Scope{From: 1, Shards: 1, Strategy: explore.All}, seeds(8, 4)
+	scope, batch := Scope{From: 1, Shards: 1, Strategy: explore.All}, seeds(Batch, 4)
 	a := begin(t, scope)
 	for range 2 {
 		require.True(t, a.Hunt(batch, Hunter{Workers: 1}))
