@@ -151,8 +151,8 @@ func Kill(groups ...*Group) error {
 }
 
 // Stop sends SIGTERM to the main process of each group, and waits until all processes are gone. If
-// the context ends first, it kills them and returns an error. Succeeded tells whether a program has
-// stopped gracefully.
+// the context ends first, it kills them and returns an error. Succeeded reports whether a program
+// has stopped gracefully.
 func Stop(ctx context.Context, groups ...*Group) error {
 	var errs []error
 	for _, g := range groups {
