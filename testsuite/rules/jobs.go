@@ -37,7 +37,7 @@ func (c *spinChecker) jobsOf(m *cluster.Member) *idleJobs {
 	return j
 }
 
-// Sending implements rules.SendHook.
+// Sending implements SendHook.
 func (c *spinChecker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, payload []byte) {
 	// The acknowledgement of a part of a Raft snapshot shares the channel of the heartbeats.
 	if channel != env.ChannelControl || envelope.KindOf(payload) == envelope.KindTransfer {
@@ -45,7 +45,7 @@ func (c *spinChecker) Sending(m *cluster.Member, _ env.NodeID, channel env.Chann
 	}
 }
 
-// Responding implements rules.ResponseHook.
+// Responding implements ResponseHook.
 func (c *spinChecker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Request, _ *kvpb.Response) {
 	c.jobsOf(m).progressed = true
 }
