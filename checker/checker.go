@@ -142,7 +142,9 @@ func (op *operation) setArguments(values []any) error {
 		case present:
 		case op.kind == kindPut:
 			op.kind = kindDelete
-		case op.kind == kindSwap && i == 1:
+		case op.kind == kindSwap && i == 0:
+			op.deletes = true
+		case op.kind == kindSwap:
 			op.kind = kindCreate
 		case op.kind == kindFirst:
 			op.missing = true

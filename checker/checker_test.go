@@ -98,6 +98,36 @@ var verdicts = map[string]verdict{
 		h.CompareAndSet("k", 1, 2).Done(nil)
 		h.CompareAndSet("k", 1, 3).Done(nil)
 	}, "no order"},
+	"a compare-and-set of nil deletes": {func(h *checker.History) {
+		h.Put("k", 1).Done(nil)
+		h.CompareAndSet("k", 2, nil).Did(false, nil)
+		h.CompareAndSet("k", 1, nil).Done(nil)
+		h.CompareAndSet("k", nil, nil).Done(nil)
+		h.CompareAndSet("k", nil, 2).Done(nil)
+		h.CompareAndSet("k", 2, nil).Done(errLost)
+		h.Get("k").Saw(2, nil)
+		h.Get("k").Saw(nil, nil)
+	}, ""},
+	"a compare-and-set of nil leaves an empty value": {func(h *checker.History) {
+		h.First("k", 1)
+		h.CompareAndSet("k", 1, nil).Done(nil)
+		h.Get("k").Saw("", nil)
+	}, "never written"},
+	"a compare-and-set deletes another value": {func(h *checker.History) {
+		h.First("k", 1)
+		h.Put("k", 2).Done(nil)
+		h.CompareAndSet("k", 1, nil).Done(nil)
+	}, violatesStrict},
+	"a compare-and-set of nil misses a value": {func(h *checker.History) {
+		h.First("k", 1)
+		h.CompareAndSet("k", nil, nil).Done(nil)
+	}, violatesStrict},
+	"a rejected compare-and-set deletes": {func(h *checker.History) {
+		h.First("k", 1)
+		h.CompareAndSet("k", 1, nil).Did(false, nil)
+		h.CompareAndSet("k", nil, nil).Done(errLost)
+		h.Get("k").Saw(nil, nil)
+	}, violatesStrict},
 	"an error may hide an effect": {func(h *checker.History) {
 		h.Put("k", "v").Done(errLost)
 		h.Get("k").Saw(nil, nil)

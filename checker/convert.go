@@ -22,9 +22,12 @@ func toHistory(ops []*operation) *history.History {
 	}
 	for i, op := range ops {
 		id := history.OpID(i + 1)
-		if op.model == registerModel {
+		switch {
+		case op.deletes:
+			h.Transactions = append(h.Transactions, toConditionalDelete(id, op))
+		case op.model == registerModel:
 			h.Operations = append(h.Operations, toRegisterOperation(id, op))
-		} else {
+		default:
 			h.Transactions = append(h.Transactions, toTransaction(id, op))
 		}
 	}
@@ -55,6 +58,20 @@ func toRegisterOperation(id history.OpID, op *operation) history.Operation {
 		out.Kind = history.Put
 	}
 	return out
+}
+
+// toConditionalDelete converts a compare-and-set that writes nil. The package history has no such
+// operation, so it becomes a transaction that reads the expected value and deletes the key.
+func toConditionalDelete(id history.OpID, op *operation) history.Transaction {
+	t := history.Transaction{ID: id, Call: op.call, Return: op.returned(), Outcome: op.outcome()}
+	held, exists := t.Outcome == history.OK, op.kind == kindSwap
+	if held {
+		t.Ops = append(t.Ops, history.TxnOp{Kind: history.Get, Key: op.key(), Found: exists, Value: op.operand})
+	}
+	if exists {
+		t.Ops = append(t.Ops, history.TxnOp{Kind: history.Erase, Key: op.key(), FoundUnknown: held})
+	}
+	return t
 }
 
 // toTransaction converts a transaction, or a single operation on a list.

@@ -124,7 +124,7 @@ func (e *evidence) addChange(op, unit *operation) {
 	}
 	switch {
 	case unit.outcome() != history.OK:
-	case op.effect == writes:
+	case op.effect == writes && !op.deletes:
 		e.writes++
 		o.acknowledged = min(o.acknowledged, unit.ret)
 	default:

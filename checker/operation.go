@@ -74,6 +74,8 @@ type operation struct {
 	// value is the value to write or to look for, or the source account of a transfer. operand is
 	// the value that a compare-and-set expects, or the destination account.
 	value, operand string
+	// deletes marks a compare-and-set whose new value is nil.
+	deletes bool
 	// amount is the argument of Add or Transfer.
 	amount int64
 	// input is the argument of Do.

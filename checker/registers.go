@@ -28,6 +28,10 @@ func (h *History) Get(key string) *Read {
 // CompareAndSet writes value if the key's current value is old. A nil old means that the key must
 // not exist. If the condition did not hold, the check only verifies that the value was not written,
 // since many stores also reject a compare-and-set under contention.
+//
+// Writing nil deletes the key. If the outcome of such a delete is unknown, the check allows it to
+// take effect whatever the key's value is. A history with such deletes is checked like one with
+// transactions, which takes longer if values repeat.
 func (h *History) CompareAndSet(key string, old, value any) *Attempt {
 	return &Attempt{h.begin(nil, &operation{kind: kindSwap, object: key}, value, old)}
 }
