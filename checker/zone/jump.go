@@ -38,7 +38,7 @@ func (s *search) jumping() bool {
 			s.answer = Accept
 			return true
 		}
-		s.skipDone()
+		s.head = s.unplaced(s.heads, s.head)
 		if alive {
 			s.frames = append(s.frames, frame{point: s.point, ordered: int32(len(s.order))})
 			if s.advance(&s.frames[len(s.frames)-1]) {

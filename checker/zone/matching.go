@@ -104,7 +104,7 @@ func (m *matching) move(from, to int32, before int64) bool {
 			continue
 		}
 		for slot := min(to, w.to); slot >= max(from, w.from); slot-- {
-			if m.free.has(slot) && m.at[slot] == nil || m.forced.has(slot) && m.at[slot] == nil {
+			if (m.free.has(slot) || m.forced.has(slot)) && m.at[slot] == nil {
 				best, where = w, slot
 				break
 			}
@@ -119,7 +119,7 @@ func (m *matching) move(from, to int32, before int64) bool {
 
 // stab tries to make the key absent somewhere in a window.
 func (m *matching) stab(w *window) {
-	if m.absent.first(w.from, w.to) != none {
+	if m.absent.last(w.from, w.to) != none {
 		return
 	}
 	ret := m.items[w.item].ret

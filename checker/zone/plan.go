@@ -39,23 +39,6 @@ func (m marks) has(i int32) bool { return m[i>>6]>>(i&63)&1 == 1 }
 func (m marks) set(i int32)      { m[i>>6] |= 1 << (i & 63) }
 func (m marks) clear(i int32)    { m[i>>6] &^= 1 << (i & 63) }
 
-// first returns the lowest member in an inclusive range, or none.
-func (m marks) first(from, to int32) int32 {
-	for w := from >> 6; w <= to>>6; w++ {
-		word := m[w]
-		if w == from>>6 {
-			word &= ^uint64(0) << (from & 63)
-		}
-		if word != 0 {
-			if i := w<<6 + int32(bits.TrailingZeros64(word)); i <= to {
-				return i
-			}
-			return none
-		}
-	}
-	return none
-}
-
 // last returns the highest member in an inclusive range, or none.
 func (m marks) last(from, to int32) int32 {
 	for w := to >> 6; w >= from>>6; w-- {

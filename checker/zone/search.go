@@ -172,9 +172,8 @@ const few = 128
 // run tries the backjumping and the exhaustive search, each with both heuristics for placing
 // deletes, since the better heuristic depends on the number of clients. Each of the four attempts
 // has its own budget.
-func (s *search) run() *search {
-	thorough := func() bool { return s.attempt().answer != Undecided }
-	ways := []func() bool{s.jumping, thorough}
+func (s *search) run() {
+	ways := []func() bool{s.jumping, s.attempt}
 	if len(s.items) <= few {
 		slices.Reverse(ways)
 	}
@@ -182,7 +181,7 @@ func (s *search) run() *search {
 	for _, way := range ways {
 		for _, s.eager = range []bool{!s.plan.witnessed, s.plan.witnessed} {
 			if way() || s.limits.Err() != nil {
-				return s
+				return
 			}
 			s.point, s.failed = start, nil
 			s.order, s.frames = s.order[:0], s.frames[:0]
@@ -193,7 +192,6 @@ func (s *search) run() *search {
 			s.charged = s.budget
 		}
 	}
-	return s
 }
 
 // chargeInterval is the number of steps that are charged to the caller's limits at once.
@@ -202,34 +200,31 @@ const chargeInterval = 256
 // spent reports whether the search must end, because its own budget or the caller's limits are
 // exhausted.
 func (s *search) spent() bool {
-	if s.charged-s.budget >= chargeInterval {
-		s.charge()
+	if steps := s.charged - s.budget; steps >= chargeInterval {
+		if !s.limits.Spend(steps) {
+			s.budget = -1
+		}
+		s.charged = s.budget
 	}
 	return s.budget < 0
 }
 
-func (s *search) charge() {
-	if !s.limits.Spend(s.charged - s.budget) {
-		s.budget = -1
-	}
-	s.charged = s.budget
-}
-
 // refute tries all orders that matter, within the budget.
-func (s *search) refute() *search {
+func (s *search) refute() {
 	s.eager = !s.plan.witnessed
-	return s.attempt()
+	s.attempt()
 }
 
-// attempt searches until an order is found, none is left, or the budget is spent.
-func (s *search) attempt() *search {
+// attempt searches until an order is found, none is left, or the budget is spent. It reports
+// whether it has an answer.
+func (s *search) attempt() bool {
 	for {
 		alive := s.settle()
 		if alive && int(s.earliest) == len(s.byReturn) {
 			s.answer = Accept
-			return s
+			return true
 		}
-		s.skipDone()
+		s.head = s.unplaced(s.heads, s.head)
 		if alive && !s.known() {
 			s.frames = append(s.frames, frame{point: s.point, ordered: int32(len(s.order))})
 		} else {
@@ -237,12 +232,11 @@ func (s *search) attempt() *search {
 		}
 		for {
 			if s.spent() {
-				s.answer = Undecided
-				return s
+				return false
 			}
 			if len(s.frames) == 0 {
 				s.answer = Reject
-				return s
+				return true
 			}
 			if s.advance(&s.frames[len(s.frames)-1]) {
 				break
@@ -252,19 +246,18 @@ func (s *search) attempt() *search {
 	}
 }
 
-// skipDone advances to the first head that has not been placed.
-func (s *search) skipDone() {
-	for int(s.head) < len(s.heads) && s.done[s.heads[s.head]] {
-		s.head++
+// unplaced returns the first position in a list, starting at from, whose item has not been placed.
+func (s *search) unplaced(list []int32, from int32) int32 {
+	for int(from) < len(list) && s.done[list[from]] {
+		from++
 	}
+	return from
 }
 
 // limit returns the earliest return among the unplaced items. Only an item that was called before
 // it can be placed next.
 func (s *search) limit() int64 {
-	for int(s.earliest) < len(s.byReturn) && s.done[s.byReturn[s.earliest]] {
-		s.earliest++
-	}
+	s.earliest = s.unplaced(s.byReturn, s.earliest)
 	if int(s.earliest) == len(s.byReturn) {
 		return history.Never
 	}
@@ -286,7 +279,7 @@ func (s *search) settle() bool {
 		again = false
 		limit := s.limit()
 		if s.cluster == none {
-			for int(s.miss) < len(s.misses) && s.items[s.misses[s.miss]].op.Call < limit {
+			for s.within(s.misses, s.miss, limit) {
 				s.take(s.misses[s.miss])
 				s.miss++
 				s.owes, again = false, true
@@ -294,15 +287,13 @@ func (s *search) settle() bool {
 			continue
 		}
 		readers := s.clusters[s.cluster].readers
-		for int(s.read[s.cluster]) < len(readers) && s.items[readers[s.read[s.cluster]]].op.Call < limit {
+		for s.within(readers, s.read[s.cluster], limit) {
 			s.take(readers[s.read[s.cluster]])
 			s.read[s.cluster]++
 			again = true
 		}
 	}
-	for int(s.version) < len(s.versions) && s.done[s.versions[s.version]] {
-		s.version++
-	}
+	s.version = s.unplaced(s.versions, s.version)
 	if int(s.version) < len(s.versions) && s.items[s.versions[s.version]].version <= s.floor {
 		return false
 	}

@@ -38,7 +38,7 @@ func (s *search) begin(h int32) bool {
 	if s.bound() || s.owes && it.op.Kind != history.PutIfAbsent {
 		return false
 	}
-	floor, exact := s.floor, s.exact
+	floor := s.floor
 	switch it.op.Kind {
 	case history.Erase:
 		if s.cluster == none {
@@ -54,10 +54,10 @@ func (s *search) begin(h int32) bool {
 		}
 	case history.CASVersion:
 		want := it.op.ExpectVersion
-		if s.cluster == none || want < floor || exact && want != floor {
+		if s.cluster == none || want < floor || s.exact && want != floor {
 			return false
 		}
-		floor, exact = want, true
+		floor = want
 	}
 	if !s.change(h, floor) {
 		return false
@@ -149,9 +149,7 @@ func (s *search) within(list []int32, at int32, limit int64) bool {
 
 // useSpare places a write that was never seen, if real time allows one.
 func (s *search) useSpare(limit int64) bool {
-	for int(s.spare) < len(s.spares) && s.done[s.spares[s.spare]] {
-		s.spare++
-	}
+	s.spare = s.unplaced(s.spares, s.spare)
 	if !s.within(s.spares, s.spare, limit) {
 		return false
 	}
@@ -177,9 +175,7 @@ func (s *search) deleteUnseen(limit int64) bool {
 // nextFloating returns the delete that returned first among the deletes of unknown version that
 // can be placed now, or none.
 func (s *search) nextFloating(limit int64) int32 {
-	for int(s.float) < len(s.floating) && s.done[s.floating[s.float]] {
-		s.float++
-	}
+	s.float = s.unplaced(s.floating, s.float)
 	chosen := none
 	for at := s.float; s.within(s.floating, at, limit); at++ {
 		s.budget--
@@ -226,9 +222,7 @@ func (s *search) state() string {
 		}
 	}
 	b = append(b, 0xff)
-	for int(s.quiet) < len(s.silent) && s.done[s.silent[s.quiet]] {
-		s.quiet++
-	}
+	s.quiet = s.unplaced(s.silent, s.quiet)
 	b = binary.AppendVarint(b, int64(s.quiet))
 	for i := int(s.quiet); i < len(s.silent) && s.items[s.silent[i]].op.Call < limit; i++ {
 		s.budget--
