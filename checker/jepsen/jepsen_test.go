@@ -12,69 +12,26 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 )
 
-// simulate is the history of a correct register for each of a few keys: each operation takes effect
-// at one moment between its call and its return. Some answers are lost.
+// simulate interleaves the histories of two correct registers, with values that are not text. Some
+// answers are lost.
 func simulate(seed uint64, n int) *history.History {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	h := &history.History{Header: history.Header{Source: "test", Clock: "virtual"}}
-	type edge struct {
-		at  float64
-		set func(int64)
-	}
-	var edges []edge
-	state := map[string]history.Result{}
-	for i := range n {
-		op := history.Operation{
-			ID: history.OpID(i + 1), Client: uint64(rng.IntN(4)), Outcome: history.OK, Return: history.Never,
-			Input: history.Input{Kind: history.Kind(1 + rng.IntN(6)), Key: fmt.Sprintf("k%d", rng.IntN(2))},
-		}
-		now := state[op.Key]
-		if op.Kind.CarriesValue() {
-			op.Value = fmt.Sprintf("v%d\xff", i)
-		}
-		holds := true
-		switch op.Kind {
-		case history.CASVersion:
-			op.ExpectVersion = max(now.Version, 1)
-			holds = now.Found
-		case history.CASValue:
-			op.ExpectValue = "never"
-			holds = now.Found && rng.IntN(2) == 0
-			if holds {
-				op.ExpectValue = now.Value
+	h := &history.History{}
+	for key := range int64(2) {
+		for _, op := range checkertest.Simulate(rng, checkertest.Shape{Operations: n / 2, Clients: 3, Lossy: 0.1}).Operations {
+			op.ID, op.Key, op.Call = history.OpID(len(h.Operations)+1), fmt.Sprint("k", key), 2*op.Call+key
+			if op.Return != history.Never {
+				op.Return = 2*op.Return + key
 			}
-		case history.PutIfAbsent:
-			holds = !now.Found
-		}
-		switch {
-		case op.Kind == history.Get || !holds:
-			op.Result = now
-			if !now.Found {
-				op.Result = history.Result{}
+			for _, value := range []*string{&op.Value, &op.ExpectValue, &op.Result.Value} {
+				*value = strings.ReplaceAll(*value, "v", "v\xff")
 			}
-		case op.Kind == history.Erase:
-			op.Result.Found = now.Found
-			state[op.Key] = history.Result{}
-		default:
-			op.Result = history.Result{Swapped: op.Kind.Conditional(), Version: uint64(i + 1)}
-			state[op.Key] = history.Result{Found: true, Value: op.Value, Version: uint64(i + 1)}
+			h.Operations = append(h.Operations, op)
 		}
-		if rng.IntN(10) == 0 {
-			op.Outcome, op.Result = history.Unknown, history.Result{}
-		}
-		h.Operations = append(h.Operations, op)
-		at := float64(i)
-		edges = append(edges, edge{at - 3*rng.Float64(), func(e int64) { h.Operations[i].Call = e }})
-		if op.Outcome == history.OK {
-			edges = append(edges, edge{at + 3*rng.Float64(), func(e int64) { h.Operations[i].Return = e }})
-		}
-	}
-	slices.SortFunc(edges, func(a, b edge) int { return cmp.Compare(a.at, b.at) })
-	for i, e := range edges {
-		e.set(int64(i + 1))
 	}
 	slices.SortFunc(h.Operations, func(a, b history.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	return h

@@ -1,9 +1,9 @@
 package objects_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,88 +13,32 @@ import (
 	"github.com/holdfastdb/holdfast/checker/objects"
 )
 
-// simulated is an object whose operations really are atomic.
-type simulated struct {
-	values []string
-	number int64
-	owner  string
-}
-
-// do executes the operation and sets its answer.
-func (s *simulated) do(o *objects.Operation) {
-	at := slices.Index(s.values, o.Value)
-	switch o.Action {
-	case objects.Add:
-		s.number += o.Number
-	case objects.Count:
-		o.Number = s.number
-	case objects.Insert:
-		if at < 0 {
-			s.values = append(s.values, o.Value)
-		}
-	case objects.Remove:
-		if at >= 0 {
-			s.values = slices.Delete(s.values, at, at+1)
-		}
-	case objects.Contains:
-		o.Yes = at >= 0
-	case objects.Enqueue, objects.Append:
-		s.values = append(s.values, o.Value)
-	case objects.Dequeue:
-		o.Yes = len(s.values) > 0
-		if o.Yes {
-			o.Value, s.values = s.values[0], s.values[1:]
-		}
-	case objects.Members, objects.Read:
-		o.Values = slices.Clone(s.values)
-	case objects.Acquire:
-		o.Yes = s.owner == ""
-		if o.Yes {
-			s.owner = o.Value
-		}
-	case objects.Release:
-		s.owner = ""
+// simulate lets clients use one correct object. Values are unique unless repeat is set.
+func simulate(r *rand.Rand, m objects.Model, clients, operations int, unknown float64, repeat bool) []objects.Operation {
+	run := storeRun{clients: clients, operations: operations, unknown: unknown}
+	w := workload{clients: clients, operations: operations, unknown: unknown}
+	value, elements := strconv.Itoa, 0
+	if repeat {
+		elements = 3
+		value = func(int) string { return strconv.Itoa(r.IntN(elements)) }
 	}
-}
-
-// simulate lets clients use one object. Each operation takes effect somewhere between its call and
-// its return; lost ones have no answer, and may have none.
-func simulate(r *rand.Rand, m objects.Model, clients, operations int, lost float64, repeat bool) []objects.Operation {
-	actions := map[objects.Model][]objects.Action{
-		objects.Counter: {objects.Add, objects.Add, objects.Count},
-		objects.Set:     {objects.Insert, objects.Insert, objects.Members, objects.Remove, objects.Contains},
-		objects.Queue:   {objects.Enqueue, objects.Dequeue},
-		objects.Lock:    {objects.Acquire, objects.Release},
-		objects.List:    {objects.Append, objects.Read},
-	}[m]
-	if m == objects.Set && r.IntN(2) == 0 {
-		actions = actions[:3] // nothing is removed
+	switch m {
+	case objects.Counter:
+		return counterHistory(r, run, func(r *rand.Rand, _ int) int64 { return r.Int64N(5) - 1 })
+	case objects.Set:
+		// In half of the histories nothing is removed.
+		return setWorkload{inserts: 2, removals: r.IntN(2), lookups: 1, reads: 1, elements: elements}.history(r, run)
+	case objects.List:
+		return listHistory(r, run, operations, 0.5, value)
+	case objects.Lock:
+		return lockHistory(r, w, false, func(client, _ int) string { return strconv.Itoa(client) })
 	}
-	var object simulated
-	w := workload{clients: clients, operations: operations, unknown: lost}
-	w.call = func(client, index int) objects.Operation {
-		o := objects.Operation{Object: "o", Action: actions[r.IntN(len(actions))], Value: fmt.Sprint("v", index)}
-		if repeat {
-			o.Value = fmt.Sprint("v", r.IntN(3))
+	return queueHistory(r, w, func(index int) objects.Operation {
+		if r.IntN(2) == 0 {
+			return objects.Operation{Action: objects.Dequeue}
 		}
-		switch o.Action {
-		case objects.Add:
-			o.Value, o.Number = "", int64(r.IntN(5)-1)
-		case objects.Acquire, objects.Release:
-			o.Action, o.Value = objects.Acquire, fmt.Sprint("client", client)
-			if object.owner == o.Value {
-				o.Action = objects.Release
-			}
-		case objects.Remove, objects.Contains:
-			o.Value = fmt.Sprint("v", r.IntN(index+1))
-		}
-		return o
-	}
-	w.execute = func(o *objects.Operation, _ bool) bool {
-		object.do(o)
-		return true
-	}
-	return w.run(r)
+		return objects.Operation{Action: objects.Enqueue, Value: value(index)}
+	})
 }
 
 // spoil changes an answer.
