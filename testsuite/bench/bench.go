@@ -66,22 +66,20 @@ func Sharded(seed uint64) *plan.Plan {
 // Measure measures each figure for about the given CPU time.
 func Measure(each time.Duration) Result {
 	var r Result
-	r.SteadyRatio, r.ShardedRatio = ratio(Steady, each), ratio(Sharded, each)
-	virtual, begin := time.Duration(0), CPU()
-	seeds := 0
-	for ; CPU()-begin < each; seeds++ {
-		virtual += run.Execute(plan.Draw(uint64(seeds+1)), run.Options{}).Virtual
-	}
-	used := (CPU() - begin).Seconds()
-	r.SwarmRatio, r.SeedsPerSecond = virtual.Seconds()/used, float64(seeds)/used
+	r.SteadyRatio, _ = measure(Steady, each)
+	r.ShardedRatio, _ = measure(Sharded, each)
+	r.SwarmRatio, r.SeedsPerSecond = measure(plan.Draw, each)
 	return r
 }
 
-// ratio is how many seconds are simulated in a CPU second.
-func ratio(draw func(seed uint64) *plan.Plan, each time.Duration) float64 {
+// measure returns how many seconds, and how many plans, are simulated in a CPU second.
+func measure(draw func(seed uint64) *plan.Plan, each time.Duration) (seconds, plans float64) {
 	virtual, begin := time.Duration(0), CPU()
-	for seed := uint64(1); CPU()-begin < each; seed++ {
+	var seed uint64
+	for CPU()-begin < each {
+		seed++
 		virtual += run.Execute(draw(seed), run.Options{}).Virtual
 	}
-	return virtual.Seconds() / (CPU() - begin).Seconds()
+	used := (CPU() - begin).Seconds()
+	return virtual.Seconds() / used, float64(seed) / used
 }
