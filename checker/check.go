@@ -192,7 +192,7 @@ func (c *check) checkTransactions(ctx context.Context, h *history.History, ops [
 		var bars []bar
 		for _, id := range f.Transactions {
 			op, name := ops[id-1], "transaction "
-			if op.model == registerModel {
+			if op.model == registerModel && !op.deletes {
 				name = "operation "
 			}
 			bars = append(bars, bar{op.place(), name + h.Ref(id), op.call, op.returned()})

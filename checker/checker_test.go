@@ -118,6 +118,9 @@ var verdicts = map[string]verdict{
 		h.Put("k", 2).Done(nil)
 		h.CompareAndSet("k", 1, nil).Done(nil)
 	}, violatesStrict},
+	"the timeline names a conditional delete as the explanation does": {func(h *checker.History) {
+		h.CompareAndSet("k", 1, nil).Done(nil)
+	}, "  transaction 1  ├"},
 	"a compare-and-set of nil misses a value": {func(h *checker.History) {
 		h.First("k", 1)
 		h.CompareAndSet("k", nil, nil).Done(nil)
