@@ -127,8 +127,7 @@ func (l *line) operation() (Operation, error) {
 // joinInto fills in the byte fields. It requires the fields that the operation must have, so that
 // a missing field is not read as empty.
 func (l *line) joinInto(op *Operation) error {
-	observed := op.Outcome == OK && op.Result.Found &&
-		(op.Kind == Get || op.Kind.Conditional() && !op.Result.Swapped)
+	_, observed := op.Observed()
 	fields := []struct {
 		name   string
 		text   *string

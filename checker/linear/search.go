@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -126,34 +127,21 @@ func (p *problem) explain(ctx context.Context, o Options) (porcupine.Model, porc
 	return p.model(replay), info, nil
 }
 
+// operations converts the steps for porcupine. Each gets the first row of the picture that is free
+// at its call, so that steps in one row never overlap.
 func (p *problem) operations() []porcupine.Operation {
-	rows := p.rows()
 	list := make([]porcupine.Operation, len(p.steps))
-	for i := range p.steps {
-		s := &p.steps[i]
-		list[i] = porcupine.Operation{ClientId: rows[i], Input: s, Call: s.call, Return: s.ret}
-	}
-	return list
-}
-
-// rows gives each step a row of the picture: the first one that is free at its call, so that steps
-// in one row never overlap.
-func (p *problem) rows() []int {
-	rows := make([]int, len(p.steps))
 	var busyUntil []int64
 	for i := range p.steps {
 		s := &p.steps[i]
-		row := 0
-		for row < len(busyUntil) && busyUntil[row] >= s.call {
-			row++
-		}
-		if row == len(busyUntil) {
-			busyUntil = append(busyUntil, 0)
+		row := slices.IndexFunc(busyUntil, func(ret int64) bool { return ret < s.call })
+		if row < 0 {
+			row, busyUntil = len(busyUntil), append(busyUntil, 0)
 		}
 		busyUntil[row] = s.ret
-		rows[i] = row
+		list[i] = porcupine.Operation{ClientId: row, Input: s, Call: s.call, Return: s.ret}
 	}
-	return rows
+	return list
 }
 
 func (p *problem) describe(r register) string {

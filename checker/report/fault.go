@@ -45,22 +45,15 @@ func faultsOf(log *events.Log, c clock, end int64) []fault {
 		return list
 	}
 	at := map[int]int{}
-	for _, part := range [][]events.Event{log.Before(), log.After()} {
-		for i := range part {
-			e := &part[i]
-			switch e.Kind {
-			case events.Fault, events.Change:
-				at[e.Fault] = len(list)
-				list = append(list, fault{Number: e.Fault, Kind: e.Name, Targets: slices.Clone(e.Targets), From: c.us(e.At), To: end, First: -1, Change: e.Kind == events.Change})
-			case events.TookEffect:
-				if n, ok := at[e.Fault]; ok {
-					list[n].First = c.us(e.At)
-				}
-			case events.FaultEnd:
-				if n, ok := at[e.Fault]; ok {
-					list[n].To, list[n].Effects = c.us(e.At), e.Count
-				}
-			}
+	for _, e := range slices.Concat(log.Before(), log.After()) {
+		switch n, begun := at[e.Fault]; {
+		case e.Kind == events.Fault, e.Kind == events.Change:
+			at[e.Fault] = len(list)
+			list = append(list, fault{Number: e.Fault, Kind: e.Name, Targets: slices.Clone(e.Targets), From: c.us(e.At), To: end, First: -1, Change: e.Kind == events.Change})
+		case e.Kind == events.TookEffect && begun:
+			list[n].First = c.us(e.At)
+		case e.Kind == events.FaultEnd && begun:
+			list[n].To, list[n].Effects = c.us(e.At), e.Count
 		}
 	}
 	return list

@@ -150,7 +150,8 @@ type topicTable struct {
 
 // Write writes the report. It returns the writer's errors.
 func Write(w io.Writer, d *Data) error {
-	payload, texts := build(d)
+	kept := keep(d.History.Operations, d.Findings)
+	payload, texts := fit(func(t *texts) *payload { return fill(d, kept, t) })
 	p := newPage(d.Title, d.Summary, &d.Verdict, d.Facts, d.Replay)
 	p.Notes = append(notes(payload, texts), p.Notes...)
 	p.HasNodes = len(payload.Course.States) > 0
@@ -344,17 +345,14 @@ func (p *page) faults(from *payload) {
 
 func (p *page) evidence(v *verdict.Verdict) {
 	p.Evidence = true
-	tables := map[string]*topicTable{}
-	for _, title := range topics {
-		tables[title] = &topicTable{Title: title}
-	}
+	counters := map[string][]verdict.Counter{}
 	for _, c := range v.Evidence.Counters() {
-		t := tables[topic(c.Name)]
-		t.Counters = append(t.Counters, verdict.Counter{Name: counterName(c.Name), Count: c.Count})
+		title := topic(c.Name)
+		counters[title] = append(counters[title], verdict.Counter{Name: counterName(c.Name), Count: c.Count})
 	}
 	for _, title := range topics {
-		if t := tables[title]; len(t.Counters) > 0 {
-			p.Topics = append(p.Topics, *t)
+		if len(counters[title]) > 0 {
+			p.Topics = append(p.Topics, topicTable{title, counters[title]})
 		}
 	}
 }

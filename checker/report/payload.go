@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 )
@@ -98,12 +99,6 @@ const (
 	flagStale
 )
 
-// build returns the payload, with keys and values truncated until all of them fit.
-func build(d *Data) (*payload, *texts) {
-	kept := keep(d.History.Operations, d.Findings, maxOperations)
-	return fit(func(t *texts) *payload { return fill(d, kept, t) })
-}
-
 // fit calls fill with ever shorter texts, until they fit in a report.
 func fit(fill func(*texts) *payload) (p *payload, t *texts) {
 	for _, most := range []int{200, 64, 24, 10} {
@@ -118,7 +113,7 @@ func fit(fill func(*texts) *payload) (p *payload, t *texts) {
 }
 
 // keep chooses the operations to show, among them those of the findings.
-func keep(ops []history.Operation, findings []linear.Finding, most int) []*history.Operation {
+func keep(ops []history.Operation, findings []linear.Finding) []*history.Operation {
 	name := map[history.OpID]bool{}
 	for i := range findings {
 		name[findings[i].Operation] = true
@@ -128,7 +123,7 @@ func keep(ops []history.Operation, findings []linear.Finding, most int) []*histo
 	}
 	var kept []*history.Operation
 	acknowledged := func(i int) bool { return ops[i].Outcome == history.OK }
-	for _, i := range sample(len(ops), most, len(name), acknowledged, func(i int) bool { return name[ops[i].ID] }) {
+	for _, i := range sample(len(ops), maxOperations, len(name), acknowledged, func(i int) bool { return name[ops[i].ID] }) {
 		kept = append(kept, &ops[i])
 	}
 	return kept
@@ -217,11 +212,7 @@ func lastTime(d *Data, c clock) int64 {
 		end = max(end, to)
 	}
 	if d.Events != nil {
-		for _, part := range [2]int{0, 1} {
-			list := d.Events.Before()
-			if part == 1 {
-				list = d.Events.After()
-			}
+		for _, list := range [][]events.Event{d.Events.Before(), d.Events.After()} {
 			if n := len(list); n > 0 {
 				end = max(end, c.us(list[n-1].At))
 			}

@@ -53,16 +53,13 @@ func Judge(c Case) Verdict {
 		Violations: slices.Concat([]Violation{}, c.Violations),
 		Evidence:   Evidence{counters: c.Evidence.Counters()},
 	}
-	stalled := false
 	for _, bad := range c.Violations {
 		if bad.Oracle != OracleLiveness {
 			v.Outcome = Violated
+		} else if v.Outcome == Pass {
+			v.Outcome = Stalled
 		}
-		stalled = stalled || bad.Oracle == OracleLiveness
 		v.Reasons = append(v.Reasons, bad.String())
-	}
-	if stalled && v.Outcome == Pass {
-		v.Outcome = Stalled
 	}
 	for _, u := range c.Undecided {
 		if v.Outcome == Pass {
