@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"encoding/json"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
 // serverSetting returns the value that a server would use, or "" if it would not start.
@@ -79,6 +81,24 @@ func TestSettingsAreReadAsTheyAreMeant(t *testing.T) {
 			}
 		}
 	}
+}
+
+// CFG-1: `dev` rejects a number of partitions that its data contradicts, whatever its source.
+func TestDevRejectsAnotherNumberOfPartitions(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "dev.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("dev: {partitions: 7}"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "dev.json"), []byte(`{"nodes":1,"formed":true,"partitions":2}`), 0o600))
+	_, port, _ := net.SplitHostPort(testport.Address(t))
+	p := offline(t)
+	rejected := func(flags ...string) {
+		t.Helper()
+		p.fail(t, exit.Usage, "with 2 partitions, not 7 partitions", append([]string{"dev", "--nodes=1", "--port", port, "--data", dir}, flags...)...)
+	}
+	rejected("--partitions=7")
+	rejected("--config", file)
+	p.env["HOLDFAST_PARTITIONS"] = "7"
+	rejected()
 }
 
 // CFG-8: earlier versions kept the data of `data: ~/data` in a directory named ~.

@@ -68,7 +68,7 @@ func Command(streams *style.Streams, format *style.Format, page Console) *cobra.
 		Args:    exit.Args(0, 0),
 		PreRunE: func(*cobra.Command, []string) error { return o.check() },
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.partitionsGiven, o.redisGiven = c.Flags().Changed("partitions"), c.Flags().Changed(serve.RedisFlag)
+			o.partitionsGiven, o.redisGiven = config.Given(c.Flags(), "partitions"), config.Given(c.Flags(), serve.RedisFlag)
 			return run(c.Context(), streams, *format, o)
 		},
 	}
@@ -129,7 +129,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 		return err
 	}
 	shape := Shape{Nodes: o.nodes, Partitions: o.partitions, AnyPartitions: !o.partitionsGiven, DeadAfter: o.deadAfter, Secure: o.secure}
-	if o.redisGiven || o.redis != defaultRedis {
+	if o.redisGiven {
 		shape.Redis = o.redis
 	}
 	cluster, err := Start(o.data, shape, o.port, logger)
