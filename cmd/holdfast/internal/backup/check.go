@@ -48,7 +48,7 @@ type inspection struct {
 
 func (s *commands) check(ctx context.Context, place string) error {
 	began := time.Now()
-	found, err := interruptible(ctx, func() (*inspection, error) { return s.inspect(ctx, place) })
+	found, err := exit.Interruptible(ctx, func() (*inspection, error) { return s.inspect(ctx, place) })
 	if err != nil {
 		return fmt.Errorf("cannot check %s: %w", displayName(place), err)
 	}

@@ -244,7 +244,7 @@ func (s *commands) createInStream(ctx context.Context, w *creation, place string
 	to, name := s.streams.Out, ""
 	if !slices.Contains(stdoutNames, place) {
 		// Opening a pipe waits for its reader.
-		f, failed := interruptible(ctx, func() (*os.File, error) { return os.OpenFile(place, os.O_WRONLY|os.O_TRUNC, 0) })
+		f, failed := exit.Interruptible(ctx, func() (*os.File, error) { return os.OpenFile(place, os.O_WRONLY|os.O_TRUNC, 0) })
 		if failed != nil {
 			return written{}, failed
 		}

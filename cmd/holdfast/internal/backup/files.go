@@ -60,7 +60,7 @@ type cancelableFile struct {
 
 func (f cancelableFile) Read(p []byte) (int, error) {
 	if f.ctx.Err() != nil {
-		return 0, errInterrupted
+		return 0, exit.ErrInterrupted
 	}
 	return f.File.Read(p)
 }

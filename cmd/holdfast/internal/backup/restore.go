@@ -138,7 +138,7 @@ func (r *restoration) explainFailure(ctx context.Context, err error, place strin
 	if _, damaged := errors.AsType[unusable](err); damaged {
 		next := "`holdfast check backup " + place + "` shows what can be restored"
 		if ctx.Err() != nil {
-			err, next = errInterrupted, ""
+			err, next = exit.ErrInterrupted, ""
 		}
 		return exit.With(exit.Failure, fmt.Errorf("cannot restore %s: %w (nothing was written)", what, err), next)
 	}

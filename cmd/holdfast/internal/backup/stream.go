@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
@@ -39,29 +39,6 @@ func displayName(place string) string {
 	return place
 }
 
-var errInterrupted = errors.New("interrupted")
-
-// interruptible returns the result of a call that may block, or errInterrupted as soon as ctx ends.
-// The call then runs on until the program exits, so the caller must not reuse what it gave to it.
-func interruptible[T any](ctx context.Context, call func() (T, error)) (T, error) {
-	var result, none T
-	if ctx.Err() != nil {
-		return none, errInterrupted
-	}
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		result, err = call()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return result, err
-	case <-ctx.Done():
-		return none, errInterrupted
-	}
-}
-
 // interruptibleWriter stops waiting for a stalled reader when ctx ends.
 type interruptibleWriter struct {
 	ctx context.Context
@@ -69,12 +46,12 @@ type interruptibleWriter struct {
 }
 
 func (w interruptibleWriter) Write(p []byte) (int, error) {
-	return interruptible(w.ctx, func() (int, error) { return w.to.Write(p) })
+	return exit.Interruptible(w.ctx, func() (int, error) { return w.to.Write(p) })
 }
 
 // scanStream reads and verifies the backup in a stream, and writes a copy to copyTo.
 func (s *commands) scanStream(ctx context.Context, place string, copyTo io.Writer) (*backup.File, error) {
-	return interruptible(ctx, func() (*backup.File, error) {
+	return exit.Interruptible(ctx, func() (*backup.File, error) {
 		in := s.streams.In
 		if !slices.Contains(stdinNames, place) {
 			f, err := os.Open(place)

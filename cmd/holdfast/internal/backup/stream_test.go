@@ -81,7 +81,7 @@ func TestAStalledPipeLeavesNothingAndBlocksNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 	cancel()
-	require.ErrorIs(t, <-ended, errInterrupted)
+	require.ErrorIs(t, <-ended, exit.ErrInterrupted)
 
 	r, w = io.Pipe()
 	defer r.Close()
@@ -94,7 +94,7 @@ func TestAStalledPipeLeavesNothingAndBlocksNothing(t *testing.T) {
 	_, err = r.Read(make([]byte, 1))
 	require.NoError(t, err)
 	cancel()
-	require.ErrorIs(t, <-ended, errInterrupted)
+	require.ErrorIs(t, <-ended, exit.ErrInterrupted)
 }
 
 // Only the owner can read a backup, even if a file with a looser mode was in its place.

@@ -43,7 +43,7 @@ func (o *connection) survey(ctx context.Context) (*targetStatus, error) {
 			}
 		}
 		if !sleep.For(ctx, retryPause) {
-			return nil, errInterrupted
+			return nil, exit.ErrInterrupted
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (o *connection) exportUsers(ctx context.Context, addresses []string) (*back
 				"safe to retry; "+outcome.ReachableHint)
 		}
 		if !sleep.For(ctx, retryPause) {
-			return nil, errInterrupted
+			return nil, exit.ErrInterrupted
 		}
 	}
 }

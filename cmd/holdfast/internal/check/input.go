@@ -33,12 +33,11 @@ type input struct {
 // readInput reads a history in any format that docs/history-format.md lists, whatever the file's
 // name. If the context ends first, it returns the context's error at once.
 func readInput(ctx context.Context, streams *style.Streams, path string) (*input, error) {
-	// Opening or reading a pipe cannot be interrupted, so a goroutine does it. After the context
-	// has ended, the goroutine stops at its next read.
-	var in input
-	done := make(chan error, 1)
-	go func() {
-		done <- readFile(streams, path, func(b *bufio.Reader, head []byte) (err error) {
+	// Opening or reading a pipe cannot be canceled. After the context has ended, the abandoned call
+	// stops at its next read.
+	in, err := exit.Interruptible(ctx, func() (*input, error) {
+		in := &input{}
+		return in, readFile(streams, path, func(b *bufio.Reader, head []byte) (err error) {
 			if from := (contextReader{ctx, b}); isJepsen(head) {
 				if in.jepsen, err = jepsen.Parse(from); err == nil {
 					err = roomToConvert(availableMemory())
@@ -48,16 +47,11 @@ func readInput(ctx context.Context, streams *style.Streams, path string) (*input
 			}
 			return err
 		})
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case err := <-done:
-		if err = cmp.Or(ctx.Err(), err); err != nil {
-			return nil, err
-		}
-		return &in, nil
+	})
+	if err := cmp.Or(ctx.Err(), err); err != nil {
+		return nil, err
 	}
+	return in, nil
 }
 
 // contextReader is a reader that fails once its context has ended.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // easierObjects says for each model how to record a history that is quick to decide.
@@ -40,8 +41,8 @@ func checkObjects(ops []objects.Operation, o *historyOptions) check {
 		one, many := objectNouns(m)
 		r := &result{
 			verdict: verdict.Judge(res.Case()),
-			size: fmt.Sprintf("%s on %s: %s answered", counted(len(ops), "operation", "operations"),
-				counted(res.Objects, one, many), style.Count(int64(res.Answered))),
+			size: fmt.Sprintf("%s on %s %s: %s answered", style.CountOf(len(ops), "operation"),
+				style.Count(int64(res.Objects)), plural.Form(res.Objects, one, many), style.Count(int64(res.Answered))),
 			explain:      func(i int) string { return explainObject(res, &res.Findings[i]) },
 			observed:     res.Observed > 0,
 			defaultSteps: objects.DefaultMaxSteps,

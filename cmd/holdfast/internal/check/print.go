@@ -14,7 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // maxShown bounds the violations that the text explains or that get a picture, and the undecided
@@ -89,7 +88,7 @@ func (f *flow) printText(r *result) {
 		fmt.Fprintf(out, "\n%s\n", r.explain(i))
 	}
 	if more := violations - maxShown; more > 0 {
-		fmt.Fprintf(out, "\nand %s, which -o json lists\n", counted(more, "more violation", "more violations"))
+		fmt.Fprintf(out, "\nand %s, which -o json lists\n", style.CountOf(more, "more violation"))
 	}
 	if r.summary != "" {
 		fmt.Fprintf(out, "\n%s\n", r.summary)
@@ -134,9 +133,4 @@ func printReasons(w io.Writer, reasons []string) {
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "  %s\n", reason)
 	}
-}
-
-// counted is like plural.Of, but separates the thousands.
-func counted(n int, one, many string) string {
-	return style.Count(int64(n)) + " " + plural.Form(n, one, many)
 }

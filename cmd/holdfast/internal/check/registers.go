@@ -26,7 +26,7 @@ func checkRegisters(h *history.History, o *historyOptions) check {
 		})
 		r := &result{
 			verdict:        judge(h, res.Case()),
-			size:           historySize(counted(res.Operations, "operation", "operations"), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
+			size:           historySize(style.CountOf(res.Operations, "operation"), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
 			explain:        func(i int) string { return checker.ExplainKey(h, &res.Findings[i]) },
 			listViolations: true,
 			observed:       hasRead(h),
@@ -63,7 +63,7 @@ func judge(h *history.History, c verdict.Case) verdict.Verdict {
 
 // historySize describes a history of registers or transactions.
 func historySize(entries string, keys, acknowledged, failed, unknown int) string {
-	return fmt.Sprintf("%s on %s: %s ok, %s failed, %s indeterminate", entries, counted(keys, "key", "keys"),
+	return fmt.Sprintf("%s on %s: %s ok, %s failed, %s indeterminate", entries, style.CountOf(keys, "key"),
 		style.Count(int64(acknowledged)), style.Count(int64(failed)), style.Count(int64(unknown)))
 }
 

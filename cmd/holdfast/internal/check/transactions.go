@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/txn"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
 // checkTransactions returns the check of a history for an isolation level.
@@ -17,13 +18,13 @@ func checkTransactions(h *history.History, o *historyOptions) check {
 		res := txn.CheckContext(ctx, h, txn.Options{
 			Consistency: o.level, Initial: o.initial.pointer(), MaxSteps: o.steps.value, Progress: progress,
 		})
-		one, many := "transaction", "transactions"
+		noun := "transaction"
 		if len(h.Transactions) == 0 {
-			one, many = "operation", "operations"
+			noun = "operation"
 		}
 		return &result{
 			verdict:   judge(h, res.Case()),
-			size:      historySize(counted(res.Transactions, one, many), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
+			size:      historySize(style.CountOf(res.Transactions, noun), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
 			explain:   func(i int) string { return txn.Explain(h, &res.Findings[i]) },
 			satisfies: res.Satisfies,
 			summary:   res.Strongest(),
@@ -38,7 +39,7 @@ func checkTransactions(h *history.History, o *historyOptions) check {
 					func(w io.Writer, i int) error { return report.WriteTransactions(w, h, &res.Findings[i]) })
 			},
 			report: func(w io.Writer, head *reportHead) error {
-				d := head.data(h, many, res.Transactions, res.Keys)
+				d := head.data(h, noun+"s", res.Transactions, res.Keys)
 				d.Anomalies, d.Pictures = res.Findings, nil // the report has these pictures inline
 				return report.Write(w, d)
 			},

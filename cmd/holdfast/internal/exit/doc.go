@@ -1,4 +1,5 @@
-// Package exit has the exit codes of the program and the errors that carry them.
+// Package exit has the exit codes of the program and the errors that carry them. It also lets a
+// command end while one of its calls is blocked.
 //
 // Invariants:
 //

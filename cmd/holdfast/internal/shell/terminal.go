@@ -32,7 +32,8 @@ func (s *Session) interactive(ctx context.Context) error {
 		if s.txn != nil {
 			prompt = "holdfast*> "
 		}
-		text, err := ask(ctx, line, prompt)
+		// Reading from a terminal cannot be canceled.
+		text, err := exit.Interruptible(ctx, func() (string, error) { return line.Prompt(prompt) })
 		switch {
 		case errors.Is(err, liner.ErrPromptAborted):
 			s.Streams.Talk("EXIT or Ctrl-D exits; Ctrl-C cancels a running command")
@@ -49,26 +50,6 @@ func (s *Session) interactive(ctx context.Context) error {
 		signals.during(ctx, func(ctx context.Context) { s.Execute(ctx, text) })
 	}
 	return nil
-}
-
-// ask reads a line, or ends with ctx. Reading from a terminal cannot be canceled: it then continues
-// until the process ends.
-func ask(ctx context.Context, line *liner.State, prompt string) (string, error) {
-	type answer struct {
-		text string
-		err  error
-	}
-	answers := make(chan answer, 1)
-	go func() {
-		text, err := line.Prompt(prompt)
-		answers <- answer{text, err}
-	}()
-	select {
-	case a := <-answers:
-		return a.text, a.err
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
 }
 
 // complete completes commands and keys.
