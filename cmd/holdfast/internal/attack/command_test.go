@@ -3,7 +3,6 @@ package attack
 import (
 	"bytes"
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,38 +13,32 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
-func runFile(t *testing.T, text string, flags ...string) (stdout string, err error) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "server.yaml")
-	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-	var out bytes.Buffer
-	c := Command(&style.Streams{Out: &out, Err: &bytes.Buffer{}})
-	c.SilenceErrors, c.SilenceUsage = true, true
-	c.SetArgs(append([]string{file, "--dir", dir}, flags...))
-	err = c.ExecuteContext(t.Context())
-	return out.String(), err
+func runFile(t *testing.T, text string, flags ...string) (code int, out, talk string) {
+	file := testnode.File(t, "server.yaml", text)
+	return testnode.Execute(t.Context(), "", append([]string{file, "--dir", filepath.Dir(file)}, flags...), Command)
 }
 
 const neverStarts = "start: false {client}\nclient: redis\nworkload: set\nfaults: [kill]\n"
 
 // ATTACKCMD-1
 func TestMistakesAndFailuresHaveTheirOwnExitCodes(t *testing.T) {
-	_, err := runFile(t, neverStarts+"fro: 5s\n")
-	require.Equal(t, exit.Usage, exit.Code(err))
-	require.Contains(t, exit.Text(err), `server.yaml:5: unknown setting "fro"`)
+	code, _, talk := runFile(t, neverStarts+"fro: 5s\n")
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, talk, `server.yaml:5: unknown setting "fro"`)
 
-	_, err = runFile(t, neverStarts)
-	require.Equal(t, exit.Failure, exit.Code(err))
+	code, _, _ = runFile(t, neverStarts)
+	require.Equal(t, exit.Failure, code)
 }
 
 func TestADryRunPrintsTheScheduleOfItsSeed(t *testing.T) {
-	first, err := runFile(t, neverStarts, "--dry-run", "--seed", "7")
-	require.NoError(t, err)
+	code, first, talk := runFile(t, neverStarts, "--dry-run", "--seed", "7")
+	require.Zero(t, code, talk)
 	require.Contains(t, first, "kill")
-	again, _ := runFile(t, neverStarts, "--dry-run", "--seed", "7")
-	other, _ := runFile(t, neverStarts, "--dry-run", "--seed", "8")
+	_, again, _ := runFile(t, neverStarts, "--dry-run", "--seed", "7")
+	_, other, _ := runFile(t, neverStarts, "--dry-run", "--seed", "8")
 	require.Equal(t, first, again)
 	require.NotEqual(t, strings.TrimPrefix(first, "seed 7"), strings.TrimPrefix(other, "seed 8"))
 }

@@ -1,8 +1,8 @@
 package attack
 
 import (
-	"bytes"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,16 +12,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/maelstrom"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
-func runMaelstrom(t *testing.T, line string, more ...string) (stdout string, err error) {
-	var out bytes.Buffer
-	c := Command(&style.Streams{Out: &out, Err: &bytes.Buffer{}})
-	c.SilenceErrors, c.SilenceUsage = true, true
-	c.SetArgs(append(append([]string{"maelstrom", "--dir", t.TempDir()}, strings.Fields(line)...), more...))
-	err = c.ExecuteContext(t.Context())
-	return out.String(), err
+func runMaelstrom(t *testing.T, line string, more ...string) (code int, out, talk string) {
+	return testnode.Execute(t.Context(), "", slices.Concat([]string{"maelstrom", "--dir", t.TempDir()}, strings.Fields(line), more), Command)
 }
 
 func TestMaelstromFlagsHaveMaelstromsUnits(t *testing.T) {
@@ -44,9 +39,9 @@ func TestMaelstromMistakesAreUsageErrors(t *testing.T) {
 		"-w echo extra":                "after --",
 		"serve":                        "report.html",
 	} {
-		_, err := runMaelstrom(t, line)
-		require.Equal(t, exit.Usage, exit.Code(err), line)
-		require.Contains(t, exit.Text(err), want, line)
+		code, _, talk := runMaelstrom(t, line)
+		require.Equal(t, exit.Usage, code, line)
+		require.Contains(t, talk, want, line)
 	}
 }
 
@@ -63,11 +58,11 @@ while read -r line; do
 done`
 	// On a busy machine, a short run may end before its second request.
 	for limit := 100 * time.Millisecond; ; limit *= 2 {
-		out, err := runMaelstrom(t, "test -w unique-ids --bin /bin/sh --node-count 1 --concurrency 4n --rate 1000 --timeout 60 --time-limit",
+		code, out, _ := runMaelstrom(t, "test -w unique-ids --bin /bin/sh --node-count 1 --concurrency 4n --rate 1000 --timeout 60 --time-limit",
 			limit.String(), "--", "-c", script)
 		if strings.Contains(out, "VIOLATION") || limit > 10*time.Second {
 			require.Contains(t, out, "the ID 7 was generated twice")
-			require.Equal(t, 10, exit.Code(err))
+			require.Equal(t, 10, code)
 			return
 		}
 	}

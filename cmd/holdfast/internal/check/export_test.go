@@ -11,20 +11,18 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 // An exported history gets the same verdict when it is imported.
 func TestExportedHistoryGetsTheSameVerdict(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "h.edn")
 	edn := `{:type :invoke, :process 0, :f :write, :value ["x" "1"]} {:type :ok, :process 0, :f :write, :value ["x" "1"]}
 {:type :invoke, :process 0, :f :read, :value ["x" nil]} {:type :ok, :process 0, :f :read, :value ["x" nil]}`
-	require.NoError(t, os.WriteFile(path, []byte(edn), 0o600))
+	path := testnode.File(t, "h.edn", edn)
 	var out, talk bytes.Buffer
 	streams := &style.Streams{Out: &out, Err: &talk}
 	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos"}))
-	again := filepath.Join(dir, "again.edn")
-	require.NoError(t, os.WriteFile(again, out.Bytes(), 0o600))
+	again := testnode.File(t, "again.edn", out.String())
 	for _, p := range []string{path, again} {
 		code, _, _ := checkHistory(t, "", "at", p)
 		require.Equal(t, exit.Violation, code)
@@ -35,9 +33,8 @@ func TestExportedHistoryGetsTheSameVerdict(t *testing.T) {
 // Knossos gets one register at a time: two keys as files, or one key.
 func TestKeysAreExportedOneByOne(t *testing.T) {
 	dir := t.TempDir()
-	path := filepath.Join(dir, "h.jsonl")
 	text := head + put + strings.NewReplacer(`"id":1`, `"id":2`, `"k"`, `"k/2"`, `"call":1,"return":2`, `"call":3,"return":4`).Replace(put) + `{"end":true,"operations":2}`
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	path := testnode.File(t, "h.jsonl", text)
 	var out, talk bytes.Buffer
 	streams := &style.Streams{Out: &out, Err: &talk}
 	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos", dir: dir}))

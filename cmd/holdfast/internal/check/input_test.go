@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 const (
@@ -53,8 +54,7 @@ func TestFormatIsDetectedByContent(t *testing.T) {
 			require.Equal(t, exit.Violation, code, "%q: %s", data, talk)
 			require.Contains(t, out, "violation: 2 operations")
 		}
-		path := filepath.Join(t.TempDir(), "HISTORY.EDN")
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		path := testnode.File(t, "HISTORY.EDN", text)
 		code, _, talk := checkHistory(t, "", "at", path)
 		require.Equal(t, exit.Violation, code, talk)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -21,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -33,25 +33,29 @@ func newApp(input string, out, talk io.Writer, env map[string]string) *cli.App {
 
 // startDev runs `holdfast dev` with one node until the test ends, and returns what it said.
 func startDev(t *testing.T, flags ...string) (dir, endpoint, welcome string) {
-	for range 20 { // the port may be in use
-		dir, port := t.TempDir(), fmt.Sprint(10_000+rand.IntN(9_000))
-		args := append([]string{"dev", "--no-shell", "--nodes=1", "--partitions=2", "--data", dir, "--port", port}, flags...)
-		talk := &output.Buffer{}
-		running, ended := context.WithCancel(context.Background())
-		go func() {
-			defer ended()
-			newApp("", io.Discard, talk, nil).Run(t.Context(), args)
-		}()
-		t.Cleanup(func() { <-running.Done() })
-		for ; running.Err() == nil; time.Sleep(10 * time.Millisecond) {
-			if strings.Contains(talk.String(), "Ctrl-C stops") {
-				return dir, "127.0.0.1:" + port, talk.String()
-			}
-		}
-		t.Log(talk)
+	dir, endpoint = t.TempDir(), testport.Address(t)
+	_, port, _ := net.SplitHostPort(endpoint)
+	args := append([]string{"dev", "--no-shell", "--nodes=1", "--partitions=2", "--data", dir, "--port", port}, flags...)
+	talk := &output.Buffer{}
+	running, ended := context.WithCancel(context.Background())
+	go func() {
+		defer ended()
+		newApp("", io.Discard, talk, nil).Run(t.Context(), args)
+	}()
+	t.Cleanup(func() { <-running.Done() })
+	for !strings.Contains(talk.String(), "Ctrl-C stops") {
+		require.NoError(t, running.Err(), "dev does not start: %s", talk)
+		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("dev does not start")
-	return "", "", ""
+	return dir, endpoint, talk.String()
+}
+
+// startSecure starts a secure cluster, and returns a program with an operator's certificate.
+func startSecure(t *testing.T) *program {
+	dir, endpoint, _ := startDev(t, "--secure")
+	return &program{t: t, env: map[string]string{
+		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",
+	}}
 }
 
 // The first screen of the README: `dev` serves Redis clients and the console by itself.
@@ -83,21 +87,18 @@ func TestDevServesRedisClientsAndTheConsole(t *testing.T) {
 
 // The commands of docs/security.md, on a real cluster.
 func TestOperatorsGrantAndRevokePermissions(t *testing.T) {
-	dir, endpoint, _ := startDev(t, "--secure")
-	env := map[string]string{
-		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",
-	}
-	token := filepath.Join(dir, "token")
+	p, token := startSecure(t), filepath.Join(t.TempDir(), "token")
+	p.input = "sesame\n"
 	run := func(line string, code int, says string) string {
 		t.Helper()
-		var out, talk output.Buffer
 		args := strings.Fields(line)
 		if strings.HasSuffix(line, "--token-file") {
 			args = append(args, token)
 		}
-		require.Equal(t, code, newApp("sesame\n", &out, &talk, env).Run(t.Context(), args), "%s: %s", line, &talk)
-		require.Contains(t, out.String()+talk.String(), says, line)
-		return out.String()
+		got, out, talk := p.run(args...)
+		require.Equal(t, code, got, "%s: %s", line, talk)
+		require.Contains(t, out+talk, says, line)
+		return out
 	}
 	run("access list", exit.OK, "no grant yet")
 	run("access user app1 --read", exit.Usage, "needs --prefix")

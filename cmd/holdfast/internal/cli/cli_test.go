@@ -16,13 +16,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
-	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
@@ -98,6 +97,13 @@ func (p *program) succeed(t *testing.T, args ...string) (out, talk string) {
 	code, out, talk := p.run(args...)
 	require.Zero(t, code, talk)
 	return out, talk
+}
+
+// output is like succeed for a line whose arguments contain no spaces. It returns only the data.
+func (p *program) output(line string) string {
+	p.t.Helper()
+	out, _ := p.succeed(p.t, strings.Fields(line)...)
+	return out
 }
 
 // fail runs a command line that must end with an exit code, and have says in its error output.
@@ -225,7 +231,7 @@ func TestExitCodesOfClusterCommandsAndReadsAtAnyNode(t *testing.T) {
 		{"cluster add 4", nil, exit.Usage, "NODE=HOST:PORT"},
 		{"cluster stats", nil, exit.Usage, "did you mean `holdfast cluster status`"},
 		{"cluster status --wait 1s", nil, exit.Usage, "unknown flag"},
-		{"cluster remove 3 --endpoints 127.0.0.1:1 --wait 50ms", nil, exit.NotApplied, "nothing was changed"},
+		{"cluster remove 3 --wait 50ms --endpoints " + testport.Address(t), nil, exit.NotApplied, "nothing was changed"},
 	})
 	p := newProgram(t)
 	require.Equal(t, "follower", p.readMode("get", "k", "--any"))
@@ -263,8 +269,7 @@ func TestValuesAreBinarySafe(t *testing.T) {
 	for i := range all {
 		all[i] = byte(i)
 	}
-	file := filepath.Join(t.TempDir(), "v")
-	require.NoError(t, os.WriteFile(file, all, 0o600))
+	file := testnode.File(t, "v", string(all))
 	p := newProgram(t)
 	p.input = string(all)
 	for _, arg := range []string{"-", "@" + file} {
@@ -285,9 +290,8 @@ func TestEndpointsComeFromFlagEnvironmentFileOrDefault(t *testing.T) {
 		nodes = append(nodes, testnode.Start(t))
 		nodes[len(nodes)-1].Put("source", source)
 	}
-	file := filepath.Join(t.TempDir(), "c.yaml")
 	settings := fmt.Sprintf("endpoints: [%s]\nget:\n  timeout: 5m\nput:\n  timeout: 9ms\n", nodes[0].Address)
-	require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
+	file := testnode.File(t, "c.yaml", settings)
 	p := offline(t)
 	out, _ := p.succeed(t, "config", "show", "get")
 	require.Regexp(t, `(?m)^endpoints +127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 +default`, out)
@@ -318,8 +322,7 @@ func TestEndpointsComeFromFlagEnvironmentFileOrDefault(t *testing.T) {
 // show`. Arguments of one call have none.
 func TestSettingsOfClusterCommands(t *testing.T) {
 	p := offline(t)
-	file := filepath.Join(t.TempDir(), "c.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("cluster: mine\nendpoints: [c:3]\ncluster status:\n  timeout: 9s\ncluster add:\n  wait: 3m\n"), 0o600))
+	file := testnode.File(t, "c.yaml", "cluster: mine\nendpoints: [c:3]\ncluster status:\n  timeout: 9s\ncluster add:\n  wait: 3m\n")
 	p.env["HOLDFAST_ENDPOINTS"] = "b:2"
 	_, out, talk := p.run("config", "show", "cluster", "status", "--config", file)
 	require.Regexp(t, `(?m)^timeout +9s +file +`, out, talk)
@@ -344,28 +347,15 @@ func TestSettingsOfClusterCommands(t *testing.T) {
 	require.Contains(t, talk, "line 3: command delete has two sections")
 }
 
-// statusStub is a node that only reports a fixed status.
-type statusStub struct {
-	kvpb.UnimplementedClusterServer
-	status *kvpb.NodeStatus
-}
-
-func (s *statusStub) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
-	return s.status, nil
-}
-
 // Status shows live and dead nodes, as text and as JSON.
 func TestStatusShowsEveryNode(t *testing.T) {
-	stub := func(status *kvpb.NodeStatus) string {
-		return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, &statusStub{status: status}) })
-	}
-	a, b := stub(&kvpb.NodeStatus{
+	a, b := testnode.Stub(t, &kvpb.NodeStatus{
 		Node: 1, ClusterName: "c", Version: "v", UptimeMs: 61500,
 		Groups: []*kvpb.GroupStatus{{Group: 1, Role: "leader", Term: 2, LeaderNode: 1, Commit: 9, Applied: 8, Durable: 9, Last: 9}},
-	}), "127.0.0.1:1"
-	c := stub(&kvpb.NodeStatus{
+	}, nil), testport.Address(t)
+	c := testnode.Stub(t, &kvpb.NodeStatus{
 		Node: 3, ClusterName: "c", Version: "v", UptimeMs: 1000, Health: kvpb.Health_REJOINING, HealthReason: "the log is damaged",
-	})
+	}, nil)
 	p := offline(t)
 	p.env["HOLDFAST_ENDPOINTS"] = b + "," + c + "," + a
 	out, _ := p.succeed(t, "status")
@@ -373,7 +363,7 @@ func TestStatusShowsEveryNode(t *testing.T) {
 		"NODE  %-*s  STATE      ROLE    TERM  LEADER  COMMIT  APPLIED  UPTIME  NOTE\n"+
 		"1     %-[1]*[3]s  up         leader  2     1       9       8        1m1s\n"+
 		"3     %-[1]*[5]s  rejoining  -       -     -       -       -        1s      the log is damaged\n"+
-		"-     %-[1]*[4]s  no answer  -       -     -       -       -        -       connection refused\n", max(len(a), len(c)), "ENDPOINT", a, b, c), out)
+		"-     %-[1]*[4]s  no answer  -       -     -       -       -        -       connection refused\n", max(len(a), len(b), len(c)), "ENDPOINT", a, b, c), out)
 	out, _ = p.succeed(t, "status", "-o", "json")
 	require.JSONEq(t, fmt.Sprintf(`[{"endpoint":%q,"alive":true,"node":1,"cluster":"c","version":"v","uptime_ms":61500,
 		"groups":[{"group":1,"role":"leader","term":2,"leader":1,"commit":9,"applied":8,"durable":9,"last":9}]},

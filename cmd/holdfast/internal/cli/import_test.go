@@ -2,8 +2,6 @@ package cli_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -64,8 +62,7 @@ func TestExportsCanBeImported(t *testing.T) {
 func TestImportsEndAtTheFirstMistake(t *testing.T) {
 	p := newProgram(t)
 	p.input = "a,1\nb,1\na,2\n" + strings.Repeat("k", 5000) + ",1\n"
-	file := filepath.Join(t.TempDir(), "bad.csv")
-	require.NoError(t, os.WriteFile(file, []byte(p.input), 0o600))
+	file := testnode.File(t, "bad.csv", p.input)
 	p.fail(t, exit.Denied, "line 4: the key has 5000 bytes, more than 4096 (nothing was written)", "import", file)
 	_, out, _ := p.run("export")
 	require.Empty(t, out)

@@ -12,13 +12,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
 // serverSetting returns the value that a server would use, or "" if it would not start.
 func (p *program) serverSetting(name, file string, flags ...string) (value, talk string) {
-	path := filepath.Join(p.t.TempDir(), "node.yaml")
-	require.NoError(p.t, os.WriteFile(path, []byte("id: 1\ndata: d\nlisten: 127.0.0.1:1\nserver:\n  "+file), 0o600))
+	path := testnode.File(p.t, "node.yaml", "id: 1\ndata: d\nlisten: 127.0.0.1:1\nserver:\n  "+file)
 	code, out, talk := p.run(append([]string{"config", "show", "server", "-o", "json", "--config", path}, flags...)...)
 	if code != exit.OK {
 		require.Equal(p.t, exit.Usage, code, talk)
@@ -85,10 +85,7 @@ func TestSettingsAreReadAsTheyAreMeant(t *testing.T) {
 
 // CFG-1: `dev` rejects a number of partitions that its data contradicts, whatever its source.
 func TestDevRejectsAnotherNumberOfPartitions(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "dev.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("dev: {partitions: 7}"), 0o600))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "dev.json"), []byte(`{"nodes":1,"formed":true,"partitions":2}`), 0o600))
+	dir := filepath.Dir(testnode.File(t, "dev.json", `{"nodes":1,"formed":true,"partitions":2}`))
 	_, port, _ := net.SplitHostPort(testport.Address(t))
 	p := offline(t)
 	rejected := func(flags ...string) {
@@ -96,7 +93,7 @@ func TestDevRejectsAnotherNumberOfPartitions(t *testing.T) {
 		p.fail(t, exit.Usage, "with 2 partitions, not 7 partitions", append([]string{"dev", "--nodes=1", "--port", port, "--data", dir}, flags...)...)
 	}
 	rejected("--partitions=7")
-	rejected("--config", file)
+	rejected("--config", testnode.File(t, "dev.yaml", "dev: {partitions: 7}"))
 	p.env["HOLDFAST_PARTITIONS"] = "7"
 	rejected()
 }

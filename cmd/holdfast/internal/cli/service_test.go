@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 const systemdFiles = "../../../../deploy/systemd/"
@@ -47,8 +48,7 @@ func TestServiceFilesAreValid(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	verify := func(name, text string) string {
-		file := filepath.Join(t.TempDir(), name)
-		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		file := testnode.File(t, name, text)
 		// It only warns of some mistakes.
 		out, err := exec.Command(analyze, "verify", "--man=no", file).CombinedOutput()
 		if err != nil {
@@ -72,9 +72,8 @@ func TestServiceFilesAreValid(t *testing.T) {
 // ends depends on this machine.
 func TestCheckHostHasTheSettingsOfTheServer(t *testing.T) {
 	dir := t.TempDir()
-	file := filepath.Join(dir, "holdfast.yaml")
 	settings := "server: {id: 1, new: yes, listen: '127.0.0.1:0', peers: {1: '127.0.0.1:1'}, data: '" + filepath.Join(dir, "data") + "'}"
-	require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
+	file := testnode.File(t, "holdfast.yaml", settings)
 	code, out, talk := offline(t).run("check", "host", "--config", file)
 	require.Contains(t, []int{exit.OK, exit.Violation, exit.Undecided}, code, talk)
 	for _, check := range []string{"disk", "memory", "files", "address"} {

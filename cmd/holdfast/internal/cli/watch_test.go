@@ -2,7 +2,6 @@ package cli_test
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/output"
 )
 
@@ -68,8 +68,7 @@ func TestWatchShowsChangesAndKeepsItsPosition(t *testing.T) {
 
 // A file that cannot be a position is rejected without being read or replaced.
 func TestWatchRejectsInvalidPositionFiles(t *testing.T) {
-	huge := filepath.Join(t.TempDir(), "huge")
-	require.NoError(t, os.WriteFile(huge, nil, 0o600))
+	huge := testnode.File(t, "huge", "")
 	require.NoError(t, os.Truncate(huge, 2<<30))
 	for name, says := range map[string]string{huge: "larger than 1 MiB", os.DevNull: "not a regular file", t.TempDir(): "not a regular file"} {
 		offline(t).fail(t, exit.Usage, says, "watch", "--resume", name)
@@ -79,17 +78,17 @@ func TestWatchRejectsInvalidPositionFiles(t *testing.T) {
 // A user with a grant for one prefix can watch it. A later run shows the changes since the previous
 // run, also if that run saw no change, or was stopped before it had begun.
 func TestUserWithAPrefixResumesAWatch(t *testing.T) {
-	dir, env, operator := startWithPrefixUser(t, "--read")
-	token := filepath.Join(dir, "token")
+	p, token := startWithPrefixUser(t, "--read")
+	dir := t.TempDir()
 
 	watch := func(position string, done func(out string) bool) (string, string) {
-		return watchUntil(t, env, done, "--prefix=job/", "--token-file", token, "--resume", position)
+		return watchUntil(t, p.env, done, "--prefix=job/", "--token-file", token, "--resume", position)
 	}
 	shown := func(out string) bool { return out != "" }
 	begun, notBegun := filepath.Join(dir, "begun"), filepath.Join(dir, "not-begun")
 	watch(begun, func(string) bool { _, err := os.Stat(begun); return err == nil })
 	watch(notBegun, func(string) bool { return true })
-	operator("put job/1 between")
+	p.output("put job/1 between")
 
 	out, talk := watch(begun, shown)
 	require.Equal(t, "put\tjob/1\tbetween\n", out)
@@ -97,5 +96,5 @@ func TestUserWithAPrefixResumesAWatch(t *testing.T) {
 	out, talk = watch(notBegun, shown)
 	require.Equal(t, "put\tjob/1\tbetween\n", out)
 	require.Contains(t, talk, "some changes are not known any more")
-	require.Equal(t, exit.Denied, newApp("", io.Discard, io.Discard, env).Run(t.Context(), []string{"watch", "other", "--resume", begun}))
+	p.fail(t, exit.Denied, "", "watch", "other", "--resume", begun)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
+	"github.com/holdfastdb/holdfast/kv/server"
 )
 
 // open shows a page in a browser.
@@ -59,7 +60,7 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 		port := 20_000 + rand.IntN(12_000) // the next attempt has another one if it is in use
 		c, err = dev.Start(t.TempDir(), dev.Shape{Nodes: 3, Partitions: 1, DeadAfter: time.Hour}, port, slog.New(slog.DiscardHandler))
 		if err != nil {
-			require.ErrorContains(t, err, "address already in use")
+			require.ErrorIs(t, err, server.ErrAddressInUse)
 		}
 	}
 	killThird := sync.OnceFunc(func() { c.KillNode(3) })

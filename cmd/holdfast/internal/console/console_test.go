@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
@@ -222,13 +223,11 @@ func TestCommandRejectsMistakes(t *testing.T) {
 		"--endpoints nowhere": "is not of the form HOST:PORT",
 		"--timeout 0s":        "--timeout must be positive",
 	} {
-		var out bytes.Buffer
-		c := Command(&style.Streams{Out: &out, Err: &out}, []string{"127.0.0.1:7001"})
-		c.SilenceErrors, c.SilenceUsage = true, true
-		c.SetArgs(strings.Fields(line))
-		err := c.ExecuteContext(t.Context())
-		require.ErrorContains(t, err, want)
-		require.Equal(t, exit.Usage, exit.Code(err))
+		code, _, talk := testnode.Execute(t.Context(), "", strings.Fields(line), func(s *style.Streams) *cobra.Command {
+			return Command(s, []string{testport.Address(t)})
+		})
+		require.Contains(t, talk, want)
+		require.Equal(t, exit.Usage, code)
 	}
 }
 

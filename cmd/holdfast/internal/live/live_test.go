@@ -1,7 +1,6 @@
 package live
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -37,8 +36,7 @@ func TestWorstOutcomeCounts(t *testing.T) {
 
 // A plan and a seed exclude each other, and an invalid plan is reported as such.
 func TestWrongUseIsExplained(t *testing.T) {
-	bad := filepath.Join(t.TempDir(), "plan.json")
-	require.NoError(t, os.WriteFile(bad, []byte("{}"), 0o644))
+	bad := testnode.File(t, "plan.json", "{}")
 	for _, c := range []struct {
 		args []string
 		says string
@@ -47,10 +45,9 @@ func TestWrongUseIsExplained(t *testing.T) {
 		{[]string{"--plan", bad}, "format version"},
 		{[]string{"--plan", bad + ".none"}, "cannot read the plan"},
 	} {
-		command := Command(&style.Streams{Out: &bytes.Buffer{}, Err: &bytes.Buffer{}})
-		command.SilenceErrors, command.SilenceUsage = true, true
-		command.SetArgs(append([]string{"run", "--dir", t.TempDir()}, c.args...))
-		require.ErrorContains(t, command.Execute(), c.says)
+		code, _, talk := testnode.Execute(t.Context(), "", append([]string{"run", "--dir", t.TempDir()}, c.args...), Command)
+		require.NotZero(t, code)
+		require.Contains(t, talk, c.says)
 	}
 }
 

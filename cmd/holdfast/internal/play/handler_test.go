@@ -1,10 +1,7 @@
 package play
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -15,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/play"
 )
@@ -136,23 +133,15 @@ func TestCommandRejectsMistakes(t *testing.T) {
 		"--bug NOPE-1":              "is not known",
 		"--bug ELEC-01 --root /dev": "--bug requires the source tree",
 	} {
-		var out bytes.Buffer
-		c := Command(&style.Streams{Out: &out, Err: &out})
-		c.SilenceErrors, c.SilenceUsage = true, true
-		c.SetArgs(strings.Fields(line))
-		err := c.ExecuteContext(context.Background())
-		require.ErrorContains(t, err, want)
-		require.Equal(t, exit.Usage, exit.Code(err))
+		code, _, talk := testnode.Execute(t.Context(), "", strings.Fields(line), Command)
+		require.Contains(t, talk, want)
+		require.Equal(t, exit.Usage, code)
 	}
 }
 
 // Goal: the program with a bug ends with the one that built it. Method: an input that ends.
 func TestProgramWithABugEndsWithItsInput(t *testing.T) {
-	in, hold := io.Pipe()
-	var out bytes.Buffer
-	c := Command(&style.Streams{In: in, Out: &out, Err: &out})
-	c.SetArgs([]string{"--planted", "ELEC-01"})
-	require.NoError(t, hold.Close())
-	require.NoError(t, c.ExecuteContext(context.Background()))
-	require.Contains(t, out.String(), "http://127.0.0.1:")
+	code, out, talk := testnode.Execute(t.Context(), "", []string{"--planted", "ELEC-01"}, Command)
+	require.Zero(t, code, talk)
+	require.Contains(t, out, "http://127.0.0.1:")
 }

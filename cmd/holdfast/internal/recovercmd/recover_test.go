@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/check"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -20,13 +21,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/recovery"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
-
-// save writes an output to a file.
-func save(t *testing.T, dir, name, content string) string {
-	path := filepath.Join(dir, name)
-	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	return path
-}
 
 func requireReadable(t *testing.T, cl *client.Client, keys map[string]uint64, lost func(partition uint64) bool) {
 	t.Helper()
@@ -64,18 +58,17 @@ func TestFiveNodesLoseThree(t *testing.T) {
 	c.awaitReplicas(3, keys)
 	c.end()
 
-	dir := t.TempDir()
 	files := []string{}
 	for _, id := range []env.NodeID{1, 2} {
 		out, _ := succeed(t, "inspect", c.data("old", id))
-		files = append(files, save(t, dir, fmt.Sprint("node", id), out))
+		files = append(files, testnode.File(t, fmt.Sprint("node", id), out))
 	}
 	out, talk := succeed(t, append([]string{"plan", "--cluster", "new", "--accept-empty-partitions"}, files...)...)
 	require.Contains(t, talk, `The new cluster "new" continues with the data of nodes 1 and 2 of cluster "old".`)
 	require.Contains(t, talk, "It abandons nodes 3, 4 and 5.")
 	var p recovery.Plan
 	require.NoError(t, json.Unmarshal([]byte(out), &p))
-	plan := save(t, dir, "plan", out)
+	plan := testnode.File(t, "plan", out)
 	for _, id := range []env.NodeID{1, 2} {
 		_, talk = succeed(t, "apply", "--plan", plan, c.data("old", id), c.data("new", id))
 		require.Contains(t, talk, "Nothing was changed.")
@@ -202,16 +195,16 @@ func TestBadInput(t *testing.T) {
 	c.end()
 	refused("cannot read the data directory", "inspect", filepath.Join(dir, "missing"))
 	refused("holds no data", "inspect", t.TempDir())
-	refused("is not a node's data directory", "inspect", filepath.Dir(save(t, t.TempDir(), "thesis.tex", "")))
+	refused("is not a node's data directory", "inspect", filepath.Dir(testnode.File(t, "thesis.tex", "")))
 	refused("no recovery is needed", "apply", "--cluster", "new", "--accept-data-loss", old, made)
 	refused("the new cluster needs a name", "apply", "--accept-data-loss", old, made)
 
 	out, _ := succeed(t, "inspect", old)
-	one := save(t, dir, "one", out)
+	one := testnode.File(t, "one", out)
 	refused("is not the output of `holdfast recover plan`", "apply", "--plan", one, "--accept-data-loss", old, made)
-	refused("is not the output of `holdfast recover inspect`", "plan", "--cluster", "new", save(t, dir, "half", out[:len(out)/2]))
-	refused("more text follows", "plan", "--cluster", "new", save(t, dir, "two", out+out))
-	refused("does not know such a plan", "apply", "--plan", save(t, dir, "nothing", "{}"), old, made)
+	refused("is not the output of `holdfast recover inspect`", "plan", "--cluster", "new", testnode.File(t, "half", out[:len(out)/2]))
+	refused("more text follows", "plan", "--cluster", "new", testnode.File(t, "two", out+out))
+	refused("does not know such a plan", "apply", "--plan", testnode.File(t, "nothing", "{}"), old, made)
 	refused("cannot be combined with --plan", "apply", "--plan", one, "--cluster", "x", old, made)
 	code, _, _ := holdfast(t, "apply", old)
 	require.Equal(t, exit.Usage, code)

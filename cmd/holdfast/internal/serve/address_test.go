@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"net"
 	"os"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -50,8 +48,7 @@ func TestOthersUseTheAdvertisedAddress(t *testing.T) {
 	} {
 		o := oneNode(t)
 		o.advertise, o.listen, o.peers = test.advertise, test.listen, strings.Fields(test.peers)
-		cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-		require.NoError(t, err)
+		cfg := configOf(t, &o)
 		require.Equal(t, map[env.NodeID]string{1: test.uses}, cfg.Members)
 		require.Equal(t, test.listens, cfg.ListenAddress)
 		require.False(t, cfg.Join)
@@ -59,8 +56,6 @@ func TestOthersUseTheAdvertisedAddress(t *testing.T) {
 	for _, unusable := range []string{"n1", ":7001", "0.0.0.0:7001", "[::]:7001", "n1:0"} {
 		o := oneNode(t)
 		o.advertise = unusable
-		_, err := o.serverConfig(streams(&bytes.Buffer{}))
-		require.ErrorContains(t, err, "--advertise: ")
-		require.Equal(t, exit.Usage, exit.Code(err))
+		requireUsageError(t, o, "--advertise: ")
 	}
 }

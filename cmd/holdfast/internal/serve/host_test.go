@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -10,13 +9,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
@@ -81,21 +79,6 @@ func TestLimitsOfTheMachine(t *testing.T) {
 	require.Equal(t, verdict.Violated, outcomeOf([]finding{unknown(""), problem("", ""), unknown(""), fine("")}))
 }
 
-type statusServer struct {
-	kvpb.UnimplementedClusterServer
-	status *kvpb.NodeStatus
-}
-
-func (a statusServer) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
-	return a.status, nil
-}
-
-// serveStatus is the address of a node with this status.
-func serveStatus(t *testing.T, status *kvpb.NodeStatus) string {
-	t.Helper()
-	return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, statusServer{status: status}) })
-}
-
 // Goal: other nodes are fine if they are members of the cluster, or not started yet. Strangers,
 // and nodes with another id, are mistakes in the settings.
 func TestOtherNodesAreLookedFor(t *testing.T) {
@@ -106,11 +89,11 @@ func TestOtherNodesAreLookedFor(t *testing.T) {
 		address string
 		outcome verdict.Outcome
 	}{
-		"answers":                      {2, serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}), verdict.Pass},
+		"answers":                      {2, testnode.Stub(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}, nil), verdict.Pass},
 		"its machine responds":         {2, nobody, verdict.Pass},
-		"is node 3":                    {2, serveStatus(t, &kvpb.NodeStatus{Node: 3, Cluster: 7}), verdict.Violated},
-		"has the id of this node":      {0, serveStatus(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}), verdict.Violated},
-		`belongs to cluster "theirs"`:  {0, serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 8, ClusterName: "theirs"}), verdict.Violated},
+		"is node 3":                    {2, testnode.Stub(t, &kvpb.NodeStatus{Node: 3, Cluster: 7}, nil), verdict.Violated},
+		"has the id of this node":      {0, testnode.Stub(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}, nil), verdict.Violated},
+		`belongs to cluster "theirs"`:  {0, testnode.Stub(t, &kvpb.NodeStatus{Node: 2, Cluster: 8, ClusterName: "theirs"}, nil), verdict.Violated},
 		"cannot be reached: dial tcp:": {2, "127.0.0.1:70000", verdict.Violated},
 	} {
 		if test.id == 0 {
@@ -127,13 +110,13 @@ func TestOtherNodesAreLookedFor(t *testing.T) {
 
 // A port is free, or the node itself uses it. Any other user is a problem.
 func TestPortsOfTheNode(t *testing.T) {
-	own := serveStatus(t, &kvpb.NodeStatus{Node: 1, Cluster: 7})
+	own := testnode.Stub(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}, nil)
 	_, port, err := net.SplitHostPort(own)
 	require.NoError(t, err)
 	n := &hostNeeds{ID: 1, Cluster: 7}
 	for address, want := range map[string]verdict.Outcome{
 		"127.0.0.1:0": verdict.Pass, own: verdict.Pass, "127.0.0.1:x": verdict.Violated,
-		serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}): verdict.Violated,
+		testnode.Stub(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}, nil): verdict.Violated,
 	} {
 		n.Listen = map[string]string{"--listen": address}
 		require.Equal(t, want, outcomeOf(checkAddresses(t.Context(), n)), address)

@@ -2,48 +2,17 @@ package serve
 
 import (
 	"bytes"
-	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
-
-// told is a node that reports the status given by the test.
-type told struct {
-	kvpb.UnimplementedClusterServer
-	status *kvpb.NodeStatus
-	// placement is nil if it knows none.
-	placement *kvpb.PlacementResponse
-}
-
-func (n told) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
-	return n.status, nil
-}
-
-func (n told) Placement(context.Context, *kvpb.PlacementRequest) (*kvpb.PlacementResponse, error) {
-	if n.placement == nil {
-		return &kvpb.PlacementResponse{Code: kvpb.Code_UNAVAILABLE}, nil
-	}
-	return n.placement, nil
-}
-
-// telling is the address of such a node.
-func telling(t *testing.T, status *kvpb.NodeStatus) string {
-	t.Helper()
-	return answering(t, told{status: status})
-}
-
-func answering(t *testing.T, n told) string {
-	t.Helper()
-	return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, n) })
-}
 
 // working is the status of a member of cluster c, whose members are nodes 1 and 2 and the given
 // ones.
@@ -54,7 +23,7 @@ func working(more ...uint64) *kvpb.NodeStatus {
 	}
 	return &kvpb.NodeStatus{
 		Node: 1, Cluster: server.ClusterID("c"), ClusterName: "c", Groups: []*kvpb.GroupStatus{group},
-		Members: []*kvpb.Member{{Node: 1}, {Node: 2, PeerAddress: "127.0.0.1:2"}},
+		Members: []*kvpb.Member{{Node: 1}, {Node: 2}},
 	}
 }
 
@@ -87,7 +56,7 @@ func TestJoiningIsRejectedIfItCannotSucceed(t *testing.T) {
 		"rejoin, other names": {other, true, `belongs to cluster "theirs"`, "--cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := joining(t, telling(t, test.status))
+			o := joining(t, testnode.Stub(t, test.status, nil))
 			o.rejoin = test.rejoin
 			err := run(t.Context(), streams(&bytes.Buffer{}), o)
 			require.ErrorContains(t, err, test.say)
@@ -96,33 +65,33 @@ func TestJoiningIsRejectedIfItCannotSucceed(t *testing.T) {
 			require.NoDirExists(t, o.data)
 		})
 	}
-	o := joining(t, "127.0.0.1:1")
+	nobody := testport.Address(t)
+	o := joining(t, nobody)
 	err := run(t.Context(), streams(&bytes.Buffer{}), o)
-	require.ErrorContains(t, err, "no node responds at --join (127.0.0.1:1: ")
+	require.ErrorContains(t, err, "no node responds at --join ("+nobody+": ")
 	require.Equal(t, exit.NotApplied, exit.Code(err))
 }
 
 // A joining node learns the addresses of all members and starts. It starts again even if nobody
 // answers.
 func TestJoiningNodeLearnsTheAddresses(t *testing.T) {
-	at := telling(t, working())
-	o := joining(t, "127.0.0.1:1", at)
-	cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-	require.NoError(t, err)
+	nobody, second, status := testport.Address(t), testport.Address(t), working()
+	status.Members[1].PeerAddress = second
+	at := testnode.Stub(t, status, nil)
+	o := joining(t, nobody, at)
+	cfg := configOf(t, &o)
 	require.NoError(t, o.askCluster(t.Context(), &cfg))
 	require.True(t, cfg.Join)
-	require.Equal(t, map[env.NodeID]string{1: at, 2: "127.0.0.1:2", 7: o.listen}, cfg.Members)
+	require.Equal(t, map[env.NodeID]string{1: at, 2: second, 7: o.listen}, cfg.Members)
 
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
 	cfg.New, cfg.Logger = false, nil
 	s, err := server.Start(cfg)
 	require.NoError(t, err)
 	require.NoError(t, stop(s))
-	o.join = []string{"127.0.0.1:1"}
-	require.NoError(t, run(ctx, streams(&bytes.Buffer{}), o))
+	o.join = []string{nobody}
+	require.NoError(t, startAndStop(t, o))
 	o.join = nil
-	require.NoError(t, run(ctx, streams(&bytes.Buffer{}), o), "neither --peers nor --join is needed any more")
+	require.NoError(t, startAndStop(t, o), "neither --peers nor --join is needed any more")
 }
 
 // Contradictory and impossible flags are usage errors that name the remedy.
@@ -141,15 +110,11 @@ func TestMistakesOfJoiningNodesAreUsageErrors(t *testing.T) {
 	} {
 		o := joining(t, "127.0.0.1:1")
 		spoil(&o)
-		_, err := o.serverConfig(streams(&bytes.Buffer{}))
-		require.ErrorContains(t, err, want)
-		require.Equal(t, exit.Usage, exit.Code(err), want)
-		require.Contains(t, exit.Text(err), "next: ")
+		requireUsageError(t, o, want)
 	}
 	o := joining(t, "127.0.0.1:1")
 	o.compact, o.lease, o.drift = "8MiB", true, 300
-	cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-	require.NoError(t, err)
+	cfg := configOf(t, &o)
 	require.Equal(t, 8<<20, cfg.CompactBytes)
 	require.True(t, cfg.LeaseReads)
 	require.Equal(t, 300, cfg.MaxClockDrift)

@@ -84,8 +84,7 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 	address := l.Addr().String()
 	o := oneNode(t)
 	o.peers = append(o.peers, "2="+address)
-	cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-	require.NoError(t, err)
+	cfg := configOf(t, &o)
 	fresh := func() error {
 		_, err := o.mayBeEmpty(t.Context(), &cfg)
 		return err
@@ -93,7 +92,7 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 	require.ErrorContains(t, fresh(), "the node at "+address+" is reachable", "it accepts connections")
 
 	stop := grpctest.Serve(t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, mute{}) })
-	err = fresh()
+	err := fresh()
 	stop()
 	require.ErrorContains(t, err, "the node at "+address+" is reachable")
 	require.Contains(t, exit.Text(err), "--new")
@@ -112,16 +111,37 @@ func oneNode(t *testing.T) options {
 
 func streams(talk *bytes.Buffer) *style.Streams { return &style.Streams{Out: talk, Err: talk} }
 
+// configOf returns the configuration of a node with valid options.
+func configOf(t *testing.T, o *options) server.Config {
+	t.Helper()
+	cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
+	require.NoError(t, err)
+	return cfg
+}
+
+// requireUsageError checks that the options are rejected with a reason and a remedy.
+func requireUsageError(t *testing.T, o options, reason string) {
+	t.Helper()
+	_, err := o.serverConfig(streams(&bytes.Buffer{}))
+	require.ErrorContains(t, err, reason)
+	require.Equal(t, exit.Usage, exit.Code(err), reason)
+	require.Contains(t, exit.Text(err), "next: ")
+}
+
+// startAndStop runs a node whose context has already ended, as after SIGTERM.
+func startAndStop(t *testing.T, o options) error {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	return run(ctx, &style.Streams{Out: t.Output(), Err: t.Output()}, o)
+}
+
 // SERVE-1: when its context ends (SIGTERM) a node stops gracefully and successfully, and it starts
 // again on its data.
 func TestSignalEndsANodeInOrder(t *testing.T) {
 	o := oneNode(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	var talk bytes.Buffer
-	require.NoError(t, run(ctx, streams(&talk), o), talk.String())
+	require.NoError(t, startAndStop(t, o))
 	o.fresh = freshNo
-	require.NoError(t, run(ctx, streams(&talk), o), talk.String())
+	require.NoError(t, startAndStop(t, o))
 	names, err := os.ReadDir(o.data)
 	require.NoError(t, err)
 	require.NotEmpty(t, names)
@@ -131,26 +151,23 @@ func TestSignalEndsANodeInOrder(t *testing.T) {
 // used port, a wrongly empty directory, a directory of another node or cluster. Other peers do not
 // matter.
 func TestStartFailuresAreExplained(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	var talk bytes.Buffer
 	o := oneNode(t)
 	l, err := net.Listen("tcp", o.listen)
 	require.NoError(t, err)
-	err = run(ctx, streams(&talk), o)
+	err = startAndStop(t, o)
 	require.ErrorIs(t, err, server.ErrAddressInUse)
 	require.Equal(t, exit.Failure, exit.Code(err))
 	require.NoError(t, l.Close())
 
 	o.fresh = freshNo
-	err = run(ctx, streams(&talk), o)
+	err = startAndStop(t, o)
 	require.ErrorIs(t, err, datadir.ErrEmpty)
 	require.Contains(t, exit.Text(err), "--new")
 	require.Contains(t, exit.Text(err), "--rejoin")
 
 	alone := o
 	alone.fresh, alone.peers = freshAuto, nil
-	err = run(ctx, streams(&talk), alone)
+	err = startAndStop(t, alone)
 	require.ErrorContains(t, err, "neither --peers nor --join names its cluster", "a member without its disk must not begin a cluster of its own")
 	for _, way := range []string{"--peers", "--join", "--rejoin", "--new"} {
 		require.Contains(t, exit.Text(err), way)
@@ -158,22 +175,22 @@ func TestStartFailuresAreExplained(t *testing.T) {
 	require.NoDirExists(t, o.data)
 
 	o.fresh = freshYes
-	require.NoError(t, run(ctx, streams(&talk), o))
+	require.NoError(t, startAndStop(t, o))
 	other := o
 	other.cluster = "other"
-	require.ErrorIs(t, run(ctx, streams(&talk), other), datadir.ErrOtherCluster)
+	require.ErrorIs(t, startAndStop(t, other), datadir.ErrOtherCluster)
 	other = o
 	other.id = 2
-	require.ErrorIs(t, run(ctx, streams(&talk), other), datadir.ErrOtherNode)
+	require.ErrorIs(t, startAndStop(t, other), datadir.ErrOtherNode)
 	other = o
-	other.peers = []string{"2=127.0.0.1:1"}
-	require.NoError(t, run(ctx, streams(&talk), other), "--peers only helps to find the others")
-	require.NoError(t, run(ctx, streams(&talk), o))
+	other.peers = []string{"2=" + testport.Address(t)}
+	require.NoError(t, startAndStop(t, other), "--peers only helps to find the others")
+	require.NoError(t, startAndStop(t, o))
 	alone.peers = nil
-	require.NoError(t, run(ctx, streams(&talk), alone), "its data says who the members are")
+	require.NoError(t, startAndStop(t, alone), "its data says who the members are")
 
 	o.fresh = "perhaps"
-	require.Equal(t, exit.Usage, exit.Code(run(ctx, streams(&talk), o)))
+	require.Equal(t, exit.Usage, exit.Code(startAndStop(t, o)))
 }
 
 // A used port is reported with the hint. Other errors keep their text.

@@ -2,12 +2,9 @@ package serve
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"reflect"
 	"runtime/debug"
 	"slices"
@@ -19,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/build"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -164,8 +162,7 @@ func resolve(t *testing.T, args []string, name, value string, source config.Sour
 	case source == config.FromEnv:
 		variables[config.EnvName(name)] = value
 	default:
-		path := filepath.Join(t.TempDir(), "holdfast.yaml")
-		require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, "server:\n  %s: %q\n", name, value), 0o644))
+		path := testnode.File(t, "holdfast.yaml", fmt.Sprintf("server:\n  %s: %q\n", name, value))
 		args = append(args, "--"+config.FileFlag+"="+path)
 	}
 	r, flags := &resolved{}, pflag.NewFlagSet("server", pflag.ContinueOnError)
@@ -192,8 +189,6 @@ func collectorOfANode(t *testing.T, change func(*options)) (percent int, limit i
 	defer func() { percent, limit = debug.SetGCPercent(oldPercent), debug.SetMemoryLimit(oldLimit) }()
 	o := oneNode(t)
 	change(&o)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.NoError(t, run(ctx, streams(&bytes.Buffer{}), o))
+	require.NoError(t, startAndStop(t, o))
 	return
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -39,19 +40,14 @@ func TestSettingsOfPartitionsAreChecked(t *testing.T) {
 	} {
 		o := sharded(t)
 		spoil(&o)
-		_, err := o.serverConfig(streams(&bytes.Buffer{}))
-		require.ErrorContains(t, err, want)
-		require.Equal(t, exit.Usage, exit.Code(err), want)
-		require.Contains(t, exit.Text(err), "next: ")
+		requireUsageError(t, o, want)
 	}
 	o := sharded(t)
 	o.partitions, o.replicas, o.zone, o.weight, o.deadAfter = 1024, placement.MaxReplicas, "a", 1000, 4*time.Second
-	cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-	require.NoError(t, err)
+	cfg := configOf(t, &o)
 	require.Equal(t, []any{1024, placement.MaxReplicas, "a", uint32(1000), 4 * time.Second}, []any{cfg.Partitions, cfg.Replicas, cfg.Zone, cfg.Weight, cfg.DeadAfter})
 	o.partitions, o.replicas, o.deadAfter = 0, 0, 0
-	_, err = o.serverConfig(streams(&bytes.Buffer{}))
-	require.NoError(t, err)
+	configOf(t, &o)
 }
 
 // initialMember is the status of an initial member of the metadata group in a term, which knows
@@ -119,6 +115,10 @@ func TestEvidenceThatANodeIsNotNewInAClusterWithPartitions(t *testing.T) {
 // SERVE-3, sharded: a node joins only a sharded cluster in which its id is free, and is not told to
 // be added manually.
 func TestJoiningAClusterWithPartitions(t *testing.T) {
+	type told struct {
+		status    *kvpb.NodeStatus
+		placement *kvpb.PlacementResponse
+	}
 	with := func(nodes ...*kvpb.PlacedNode) told {
 		return told{
 			status:    &kvpb.NodeStatus{Node: 1, Cluster: server.ClusterID("c"), ClusterName: "c", Sharded: true, TableVersion: 5},
@@ -127,12 +127,11 @@ func TestJoiningAClusterWithPartitions(t *testing.T) {
 	}
 	join := func(n told, change func(*options)) error {
 		o := sharded(t)
-		o.id, o.peers, o.join = 7, nil, []string{answering(t, n)}
+		o.id, o.peers, o.join = 7, nil, []string{testnode.Stub(t, n.status, n.placement)}
 		if change != nil {
 			change(&o)
 		}
-		cfg, err := o.serverConfig(streams(&bytes.Buffer{}))
-		require.NoError(t, err)
+		cfg := configOf(t, &o)
 		return o.askCluster(t.Context(), &cfg)
 	}
 	require.NoError(t, join(with(), nil))
@@ -197,13 +196,10 @@ func (f statusFunc) Status(context.Context) (*kvpb.NodeStatus, error) { return f
 // with the same command, also without --peers.
 func TestANodeWithPartitionsStartsAgain(t *testing.T) {
 	o := sharded(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	var talk bytes.Buffer
-	require.NoError(t, run(ctx, streams(&talk), o), talk.String())
-	require.NoError(t, run(ctx, streams(&talk), o), talk.String())
+	require.NoError(t, startAndStop(t, o))
+	require.NoError(t, startAndStop(t, o))
 	o.peers = nil
-	require.NoError(t, run(ctx, streams(&talk), o), talk.String())
+	require.NoError(t, startAndStop(t, o))
 	o.partitions = 0
-	require.ErrorContains(t, run(ctx, streams(&talk), o), "another kind of cluster")
+	require.ErrorContains(t, startAndStop(t, o), "another kind of cluster")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -71,15 +72,13 @@ func TestALaterNodeWaitsOnlyForItsCluster(t *testing.T) {
 		return o
 	}
 	var talk bytes.Buffer
-	o := later(telling(t, working(7)))
+	o := later(testnode.Stub(t, working(7), nil))
 	err := run(t.Context(), streams(&talk), o)
 	require.ErrorContains(t, err, "node 7 is already a member")
 	require.Contains(t, exit.Text(err), "--rejoin")
 
 	o = later(testport.Address(t))
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.NoError(t, run(ctx, streams(&talk), o))
+	require.NoError(t, startAndStop(t, o))
 	require.NoDirExists(t, o.data)
 
 	o.fresh = freshYes

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 func TestRunSimulatesBothKindsOfClustersAndSummarizes(t *testing.T) {
@@ -31,10 +30,9 @@ func TestRunSimulatesBothKindsOfClustersAndSummarizes(t *testing.T) {
 func TestAnInterruptedRunStopsAndDoesNotPass(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	c := Command(&style.Streams{Out: io.Discard, Err: io.Discard})
-	c.SetArgs([]string{"run", "--seeds", "1000000"})
-	c.SilenceErrors, c.SilenceUsage = true, true
-	require.ErrorContains(t, c.ExecuteContext(ctx), "interrupted after 0 of 1000000 seeds")
+	code, _, talk := testnode.Execute(ctx, "", []string{"run", "--seeds", "1000000"}, Command)
+	require.Equal(t, exit.Failure, code)
+	require.Contains(t, talk, "interrupted after 0 of 1000000 seeds")
 }
 
 // SIMCMD-1: the replay of a saved failure says whether it is gone. Method: the "fix" replaces the

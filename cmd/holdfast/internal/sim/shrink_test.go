@@ -26,8 +26,7 @@ const leases = "../../../../testsuite/testdata/lease/drift-beyond-the-bound.json
 func TestShrinkKeepsWhatReplays(t *testing.T) {
 	text, err := os.ReadFile(leases)
 	require.NoError(t, err)
-	file := filepath.Join(t.TempDir(), "plan.json")
-	require.NoError(t, os.WriteFile(file, text, 0o600))
+	file := testnode.File(t, "plan.json", string(text))
 
 	code, out, talk := sim("shrink", "--runs", "60", file)
 	require.Equal(t, exit.OK, code, talk)

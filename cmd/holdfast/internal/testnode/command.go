@@ -3,9 +3,13 @@ package testnode
 import (
 	"bytes"
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
+	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -23,4 +27,12 @@ func Execute(ctx context.Context, input string, args []string, build func(*style
 		stderr.WriteString(exit.Text(err))
 	}
 	return exit.Code(err), stdout.String(), stderr.String()
+}
+
+// File writes an input for a command to a new temporary directory, and returns the file's path.
+func File(t testing.TB, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
 }
