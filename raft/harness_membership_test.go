@@ -95,7 +95,7 @@ func (c *cluster) install(t *transit) bool {
 		return true
 	}
 	c.disks[t.to].Installed, c.applied[t.to] = t.mark, t.mark.Index
-	require.NoError(c.t, r.Restore(c.now, t.mark))
+	require.NoError(c.t, r.Restore(c.clock(t.to), t.mark))
 	c.restores++
 	c.after(t.to)
 	return true
@@ -123,7 +123,7 @@ func nextID(r *Raft, node uint64) ReplicaID {
 
 // change has the leader propose changes.
 func (c *cluster) change(r *Raft, changes ...confchange.Change) error {
-	_, _, err := r.ProposeChange(c.now, changes)
+	_, _, err := r.ProposeChange(c.clock(r.ID()), changes)
 	if err == nil {
 		c.changes++
 		c.after(r.ID())

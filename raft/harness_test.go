@@ -48,6 +48,12 @@ type pendingFetch struct {
 // commitment is a committed entry's term, and the term of the leader that committed it.
 type commitment struct{ term, in uint64 }
 
+// clock is the clock of a replica: an offset, and a rate in parts per million of the true time.
+type clock struct {
+	base time.Duration
+	rate int64
+}
+
 // cluster runs replicas over a random faulty network and disks. All invariants are checked after
 // each input, and each step is checked against the specification.
 type cluster struct {
@@ -58,18 +64,23 @@ type cluster struct {
 	nodes map[ReplicaID]*Raft
 	disks map[ReplicaID]*disk
 	ids   []ReplicaID
+	// clocks has the replicas whose clocks do not show the true time, which is now.
+	clocks map[ReplicaID]clock
 
 	mail    []letter
 	fetches []pendingFetch
 	cut     map[[2]ReplicaID]bool
 	filter  func(Message) bool
-	// lose, double are probabilities in percent; delay is the most a message takes.
-	lose, double int
-	delay        time.Duration
+	// lose, double and late are probabilities in percent. delay is the most a message takes, unless
+	// it is late: then it takes up to two election timeouts.
+	lose, double, late int
+	delay              time.Duration
 	// syncDisk completes writes at once; otherwise persist does.
 	syncDisk bool
 	// each, if set, follows each step.
 	each func()
+	// onOutput, if set, sees each output of a replica.
+	onOutput func(*Raft, *Output)
 	// checker is nil after skipSpecification.
 	checker Checker
 
@@ -105,11 +116,30 @@ func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *c
 	return c
 }
 
+// clock returns what the replica's clock shows.
+func (c *cluster) clock(id ReplicaID) time.Duration {
+	k, ok := c.clocks[id]
+	if !ok {
+		return c.now
+	}
+	return k.base + time.Duration(int64(c.now)*k.rate/1_000_000)
+}
+
+// due returns the true time of the replica's deadline.
+func (c *cluster) due(id ReplicaID) time.Duration {
+	deadline := c.nodes[id].Deadline()
+	k, ok := c.clocks[id]
+	if !ok || deadline == Never {
+		return deadline
+	}
+	return c.now + time.Duration((int64(max(0, deadline-c.clock(id)))*1_000_000+k.rate-1)/k.rate)
+}
+
 func (c *cluster) start(id ReplicaID) {
 	c.disks[id].repair()
 	cfg := c.cfgs[id]
 	cfg.Observer = clusterObserver{c, id}
-	r, err := New(cfg, c.disks[id].restored(c.applied[id]), c.now)
+	r, err := New(cfg, c.disks[id].restored(c.applied[id]), c.clock(id))
 	require.NoError(c.t, err)
 	c.nodes[id], c.known[id] = r, r.Configuration()
 	c.after(id)
@@ -140,6 +170,9 @@ func (c *cluster) after(id ReplicaID) {
 			require.NoError(c.t, c.checker.Err())
 		}
 		require.NoError(c.t, r.CheckInvariants())
+		if c.onOutput != nil {
+			c.onOutput(r, &out)
+		}
 		c.collect(id, out)
 		d := c.disks[id]
 		if !c.syncDisk || len(d.pending) == 0 {
@@ -163,7 +196,7 @@ func (c *cluster) collect(id ReplicaID, out Output) {
 	}
 	c.collectSnapshots(id, out)
 	for _, g := range out.Reads {
-		require.GreaterOrEqual(c.t, g.Index, c.readFloor[g.ID], "a read misses what was committed before it")
+		require.GreaterOrEqual(c.t, g.Index, c.readFloor[g.ID], "a read at replica %d misses what was committed before it", id)
 	}
 	c.grants = append(c.grants, out.Reads...)
 	c.droppedRd = append(c.droppedRd, out.DroppedReads...)
@@ -182,7 +215,11 @@ func (c *cluster) post(m Message) {
 		// Through the codec, as in production.
 		copied, err := DecodeMessage(AppendMessage(nil, &m))
 		require.NoError(c.t, err)
-		c.mail = append(c.mail, letter{copied, c.now + time.Duration(c.rng.Int64N(int64(c.delay)))})
+		most := c.delay
+		if c.late > 0 && c.rng.IntN(100) < c.late {
+			most = 2 * testElection
+		}
+		c.mail = append(c.mail, letter{copied, c.now + time.Duration(c.rng.Int64N(int64(most)))})
 	}
 }
 
@@ -266,8 +303,8 @@ func (c *cluster) step() {
 	}
 	tick := ReplicaID(0)
 	for _, id := range c.ids {
-		if r := c.nodes[id]; r != nil && r.Deadline() < at {
-			tick, at = id, r.Deadline()
+		if c.nodes[id] != nil && c.due(id) < at {
+			tick, at = id, c.due(id)
 		}
 	}
 	if at == Never {
@@ -276,7 +313,7 @@ func (c *cluster) step() {
 	}
 	c.now = max(c.now, at)
 	if tick != 0 {
-		c.nodes[tick].Tick(c.now)
+		c.nodes[tick].Tick(c.clock(tick))
 		c.after(tick)
 		return
 	}
@@ -290,7 +327,7 @@ func (c *cluster) deliver(i int) {
 	c.mail = slices.Delete(c.mail, i, i+1)
 	c.join(&m)
 	if r := c.nodes[m.To]; r != nil && !c.cut[[2]ReplicaID{m.From, m.To}] {
-		r.Receive(c.now, m)
+		r.Receive(c.clock(m.To), m)
 		c.after(m.To)
 	}
 }
@@ -361,7 +398,7 @@ func (c *cluster) elect() *Raft {
 
 // propose has the leader append a command; it returns its index, 0 on refusal.
 func (c *cluster) propose(r *Raft, payload string) uint64 {
-	index, _, err := r.Propose(c.now, [][]byte{[]byte(payload)})
+	index, _, err := r.Propose(c.clock(r.ID()), [][]byte{[]byte(payload)})
 	if err != nil {
 		return 0
 	}
@@ -370,8 +407,8 @@ func (c *cluster) propose(r *Raft, payload string) uint64 {
 }
 
 func (c *cluster) read(r *Raft, id uint64) {
-	c.readFloor[id] = uint64(len(c.committed))
-	r.Read(c.now, id)
+	c.readFloor[id] = uint64(len(c.commits))
+	r.Read(c.clock(r.ID()), id)
 	c.after(r.ID())
 }
 

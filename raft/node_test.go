@@ -144,3 +144,13 @@ func of(ms []Message, mt MessageType) []Message {
 func noPreVote(c *Config) { c.PreVote = false }
 
 func noSwitches(c *Config) { c.PreVote, c.CheckQuorum = false, false }
+
+// both returns a change of a configuration that makes two changes. The second may be nil.
+func both(first, second func(*Config)) func(*Config) {
+	return func(c *Config) {
+		first(c)
+		if second != nil {
+			second(c)
+		}
+	}
+}

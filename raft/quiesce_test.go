@@ -25,12 +25,7 @@ func (s *solo) beatAll() []Message {
 
 // idleLeader is a leader of three whose next tick quiesces its group.
 func idleLeader(t *testing.T, change func(*Config)) *solo {
-	s := leading(t, 3, func(c *Config) {
-		sleepy(c)
-		if change != nil {
-			change(c)
-		}
-	})
+	s := leading(t, 3, both(sleepy, change))
 	s.ackAll(3)
 	s.SetApplied(s.Applicable())
 	s.rest()
@@ -72,12 +67,7 @@ func quiescentFollower(t *testing.T, change func(*Config)) *solo {
 
 // attentive is the same while it is awake.
 func attentive(t *testing.T, change func(*Config)) *solo {
-	s := newSolo(t, 3, func(c *Config) {
-		sleepy(c)
-		if change != nil {
-			change(c)
-		}
-	}, 5)
+	s := newSolo(t, 3, both(sleepy, change), 5)
 	s.answer(app(5, 0, 0, 1, 5))
 	require.Equal(t, []uint64{1, 1}, []uint64{s.Commit(), s.Durable()})
 	return s
