@@ -101,10 +101,15 @@ func (c *cluster) anyChanges(l *Raft) []confchange.Change {
 	return changes
 }
 
-// heal ends all faults; then the cluster must agree on one more command.
-func (c *cluster) heal() {
-	clear(c.cut)
+// recover ends all faults and lets the group come to rest without anybody asking it for anything.
+func (c *cluster) recover() {
 	c.lose, c.double, c.syncDisk, c.delay, c.filter = 0, 0, true, time.Millisecond, nil
+	c.recoverNodes()
+}
+
+// recoverNodes ends what is wrong with nodes and links, but for loss and delay.
+func (c *cluster) recoverNodes() {
+	clear(c.cut)
 	for _, id := range c.ids {
 		if c.nodes[id] == nil {
 			c.start(id)
@@ -112,6 +117,11 @@ func (c *cluster) heal() {
 		c.persistSome(id)
 		c.after(id)
 	}
+}
+
+// heal ends all faults; then the cluster must agree on one more command.
+func (c *cluster) heal() {
+	c.recover()
 	before := len(c.committed)
 	c.runUntil("after the faults a command commits", func() bool {
 		if l := c.leader(); l != nil && l.LastIndex() == l.Commit() {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,8 +62,7 @@ func TestCommitForAllOrdersOfAnswers(t *testing.T) {
 	permute = func(rest []uint64, done []uint64) {
 		if len(rest) > 0 {
 			for i := range rest {
-				next := append(append([]uint64(nil), rest[:i]...), rest[i+1:]...)
-				permute(next, append(append([]uint64(nil), done...), rest[i]))
+				permute(slices.Concat(rest[:i], rest[i+1:]), append(slices.Clone(done), rest[i]))
 			}
 			return
 		}
@@ -72,20 +72,11 @@ func TestCommitForAllOrdersOfAnswers(t *testing.T) {
 		s.flush()
 		for i, index := range done {
 			s.get(Message{Type: MsgAppendResp, From: ReplicaID(i + 2), Term: 6, LogIndex: index})
-			got := append([]uint64{10}, done[:i+1]...)
-			want := uint64(0)
-			for _, candidate := range got {
-				n := 0
-				for _, v := range got {
-					if v >= candidate {
-						n++
-					}
-				}
-				if n >= 3 {
-					want = max(want, candidate)
-				}
-			}
-			require.Equal(t, want, s.Commit(), "%v", done)
+			held := make([]uint64, 5)
+			held[0] = 10
+			copy(held[1:], done[:i+1])
+			slices.Sort(held)
+			require.Equal(t, held[2], s.Commit(), "the median after %v", done[:i+1])
 		}
 	}
 	permute(indexes, nil)

@@ -203,9 +203,7 @@ func TestSendingIsCancelled(t *testing.T) {
 // Claim (LIVE): a follower whose lost appends were compacted gets a snapshot. Method: fill the
 // window, compact, answer heartbeats.
 func TestStalledFollowerBehindTheLogGetsASnapshot(t *testing.T) {
-	s := newSolo(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 }, 5)
-	s.leadDurably()
-	s.ackAll(2)
+	s := leading(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 })
 	s.ackAll(3)
 	for range 8 {
 		s.mustPropose(1)

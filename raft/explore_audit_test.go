@@ -1,6 +1,9 @@
 package raft
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // View is a state as the checks see it.
 type View struct {
@@ -11,12 +14,7 @@ type View struct {
 
 // Leads reports whether some replica leads the term and has committed at least so many entries.
 func (v *View) Leads(term uint64, committed int) bool {
-	for _, l := range v.nodes {
-		if l.role == Leader && l.term == term && l.commit >= committed {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.nodes, func(l *local) bool { return l.role == Leader && l.term == term && l.commit >= committed })
 }
 
 // Crashed reports whether any replica crashed.
@@ -24,12 +22,7 @@ func (v *View) Crashed() bool { return v.state.used.crashes > 0 }
 
 // Restored reports whether some replica took a snapshot over.
 func (v *View) Restored() bool {
-	for _, l := range v.nodes {
-		if l.sim.Disk.Installed.Index > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.nodes, func(l *local) bool { return l.sim.Disk.Installed.Index > 0 })
 }
 
 // commit checks State Machine Safety, and that a leader commits only what a quorum has on disk.

@@ -159,16 +159,12 @@ func TestExploreForgetsWhatIsListed(t *testing.T) {
 
 // localForms returns what replicas' states occurred, up to renaming.
 func localForms(s *search) []hash128 {
+	compare := func(a, b hash128) int { return slices.Compare(a[:], b[:]) }
 	forms := map[hash128]bool{}
 	for _, l := range s.locals {
-		forms[slices.MinFunc(l.hash[:len(s.renamings)], func(a, b hash128) int {
-			if a.less(b) {
-				return -1
-			}
-			return 1
-		})] = true
+		forms[slices.MinFunc(l.hash[:len(s.renamings)], compare)] = true
 	}
-	return slices.SortedFunc(maps.Keys(forms), func(a, b hash128) int { return slices.Compare(a[:], b[:]) })
+	return slices.SortedFunc(maps.Keys(forms), compare)
 }
 
 // Goal: ignoring dead messages loses no state. Method: search with and without them.

@@ -208,8 +208,7 @@ type part struct {
 }
 
 func (s *shape) fields() {
-	var kept, shared, cleaned []part
-	var zeroed []part
+	var kept, shared, cleaned, zeroed []part
 	for i := range s.t.NumField() {
 		f := s.t.Field(i)
 		if forgets(s.t, f) {
@@ -355,7 +354,8 @@ func (s *shape) pointee() {
 	}
 }
 
-// queue writes the ring of package progress down by what is in it, wherever that lies.
+// queue writes the ring of package progress down by what is in it, wherever that lies. A copy
+// still gets the whole ring, because its length counts.
 func (s *shape) queue() {
 	field := func(name string) int {
 		f, _ := s.t.FieldByName(name)
@@ -374,14 +374,6 @@ func (s *shape) queue() {
 		}
 		return binary.AppendUvarint(dst, uint64(v.Field(bytesAt).Int()))
 	}
-	s.unshare = unshareRing(s.t)
-}
-
-// unshareRing copies the ring, also what lies outside of the queue: its length counts.
-func unshareRing(t reflect.Type) func(unsafe.Pointer) {
-	f, _ := t.FieldByName("ring")
-	ring := shapeOf(f.Type)
-	return func(p unsafe.Pointer) { ring.unshare(unsafe.Add(p, f.Offset)) }
 }
 
 // isIDs reports whether a field holds replicas' ids under another type.

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -242,12 +243,7 @@ func (s *search) expandAll(part []state, offset int) (*harvest, *violation) {
 		steps.Add(int64(w.steps))
 	})
 	h.steps = int(steps.Load())
-	for _, v := range broken {
-		if v != nil {
-			return h, v
-		}
-	}
-	return h, nil
+	return h, cmp.Or(broken...)
 }
 
 // sortIn adds the candidates that are new to what is known, and checks them.
@@ -341,6 +337,13 @@ func (w *worker) local(id uint32) *local {
 	return w.localOf[id]
 }
 
+// load looks up the replicas of a state.
+func (w *worker) load(st *state) {
+	for i := range w.bounds.Nodes {
+		w.nodes[i] = w.local(st.nodes[i])
+	}
+}
+
 func (w *worker) reaction(node, code uint32) *reaction {
 	for int(node) >= len(w.reactionsOf) {
 		w.reactionsOf = append(w.reactionsOf, reactions{})
@@ -420,9 +423,7 @@ func (w *worker) name(st *state) (hash128, int) {
 // expand tries all events in a state.
 func (w *worker) expand(st *state, parent uint32) {
 	sums := w.sums(st)
-	for i := range w.bounds.Nodes {
-		w.nodes[i] = w.local(st.nodes[i])
-	}
+	w.load(st)
 	for i := range w.bounds.Nodes {
 		l := w.nodes[i]
 		for ev := range numEvents {
@@ -557,9 +558,7 @@ func (w *worker) successor(st *state, c *candidate) state {
 	i := c.from.node
 	next.nodes[i] = c.reaction.node
 	next.past, next.used, next.spec = c.past, c.used, c.spec
-	for j := range w.bounds.Nodes {
-		w.nodes[j] = w.local(next.nodes[j])
-	}
+	w.load(&next)
 	before := w.local(st.nodes[i])
 	var fresh, gone [64]uint16
 	news, dead := w.unsent(fresh[:0], st, c.reaction), w.died(gone[:0], st, int(i), before)
@@ -578,9 +577,7 @@ func (w *worker) successor(st *state, c *candidate) state {
 var errNever = errors.New("a state that must never be")
 
 func (w *worker) check(st *state, i int) error {
-	for j := range w.bounds.Nodes {
-		w.nodes[j] = w.local(st.nodes[j])
-	}
+	w.load(st)
 	v := &View{x: w.explorer, nodes: w.nodes[:w.bounds.Nodes], state: st}
 	if w.bounds.Never != nil && w.bounds.Never(v) {
 		return errNever

@@ -196,37 +196,27 @@ func renamings(n int) []renaming {
 	return all
 }
 
-// post returns the number of a message; it goes through the codec, as in production.
+// post returns the number of a message. Those of the core go through the codec, as in production.
 func (x *explorer) post(m *Message) uint16 {
-	text := AppendMessage(nil, m)
-	if m.Type >= msgLed {
-		return x.file(*m, string(text))
-	}
+	text := string(AppendMessage(nil, m))
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if id, ok := x.byText[string(text)]; ok {
+	if id, ok := x.byText[text]; ok {
 		return id
 	}
-	decoded, err := DecodeMessage(slices.Clone(text))
+	if m.Type >= msgLed {
+		return x.put(*m, text)
+	}
+	decoded, err := DecodeMessage([]byte(text))
 	if err != nil {
 		panic(fmt.Sprintf("raft: codec refuses its own message: %v", err))
 	}
-	return x.put(decoded, string(text))
+	return x.put(decoded, text)
 }
 
 // led returns the number of the letter that says who led a term.
 func (x *explorer) led(id ReplicaID, term uint64) uint16 {
 	return x.post(&Message{Type: msgLed, From: id, Term: term})
-}
-
-// file is post for what does not go through the codec.
-func (x *explorer) file(m Message, text string) uint16 {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if letter, ok := x.byText[text]; ok {
-		return letter
-	}
-	return x.put(m, text)
 }
 
 func (x *explorer) put(decoded Message, text string) uint16 {

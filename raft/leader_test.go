@@ -64,9 +64,7 @@ func TestNewLeaderProbesWithNoOp(t *testing.T) {
 // Claim: proposals share appends, which do not wait for the leader's disk. Method: three, disk
 // delayed.
 func TestProposalsAreBatchedAndSentBeforeDurable(t *testing.T) {
-	s := newSolo(t, 3, nil, 5)
-	s.leadDurably()
-	s.ackAll(2)
+	s := leading(t, 3, nil)
 	s.mustPropose(3)
 	out := s.out()
 	m := only(t, out.Messages, MsgAppend)
@@ -104,9 +102,7 @@ func TestPipelineIsBounded(t *testing.T) {
 // Claim (REPL-08, REPL-10): match only follows responses and never goes back. Method: reordered
 // responses.
 func TestMatchComesFromAnswersOnly(t *testing.T) {
-	s := newSolo(t, 3, nil, 5)
-	s.leadDurably()
-	s.ackAll(2)
+	s := leading(t, 3, nil)
 	s.mustPropose(3)
 	s.flush()
 	s.mustPropose(5)
@@ -182,9 +178,7 @@ func TestLostProbeIsRepeated(t *testing.T) {
 // Claim (LIVE-03): losses in a full pipeline are detected within two heartbeat intervals. Method:
 // fill it, answer heartbeats only; then reject the probe.
 func TestStalledPipelineRecovers(t *testing.T) {
-	s := newSolo(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 }, 5)
-	s.leadDurably()
-	s.ackAll(2)
+	s := leading(t, 3, func(c *Config) { c.MaxInflightAppends, c.MaxAppendBytes = 2, 100 })
 	s.mustPropose(4)
 	require.Len(t, to(s.flush(), 2), 2)
 	s.beat(2, 1)

@@ -139,8 +139,7 @@ func TestOnlyVotersCountForReads(t *testing.T) {
 // both.
 func TestJointLeaseNeedsBothHalves(t *testing.T) {
 	s := leading(t, 5, leases)
-	_, _, err := s.ProposeChange(s.now, []confchange.Change{changed(confchange.Remove, 4), changed(confchange.Demote, 5)})
-	require.NoError(t, err)
+	s.mustChange(changed(confchange.Remove, 4), changed(confchange.Demote, 5))
 	require.True(t, s.Configuration().Joint())
 	round, begun := s.timed()
 	s.echo(4, round)

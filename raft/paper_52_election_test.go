@@ -80,12 +80,9 @@ func TestPaper52_VotesForAtMostOneCandidatePerTerm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newLone(t, 5, 1, nil)
 		granted := map[uint64]raft.ReplicaID{}
-		cfg := rafttest.DefaultConfig(5)
-		cfg.ID = 1
-		plain(&cfg)
 		for range rapid.IntRange(1, 30).Draw(t, "requests") {
 			if rapid.IntRange(0, 5).Draw(t, "restart") == 0 {
-				l.start(cfg)
+				l.start()
 			}
 			from := raft.ReplicaID(rapid.IntRange(2, 5).Draw(t, "candidate"))
 			term := l.r.Term() + uint64(rapid.IntRange(0, 1).Draw(t, "ahead"))

@@ -150,12 +150,7 @@ func TestDissertation641_VotersKeepTheLease(t *testing.T) {
 	for name, shake := range map[string]func(*lone){
 		"nothing happens": func(*lone) {},
 		"a later term":    func(l *lone) { l.receive(raft.Message{Type: raft.MsgAppendResp, From: 3, Term: 8, Reject: true}) },
-		"a restart": func(l *lone) {
-			cfg := rafttest.DefaultConfig(3)
-			cfg.ID, cfg.ElectionTimeout, cfg.HeartbeatInterval = 1, election, heartbeat
-			leased(&cfg)
-			l.start(cfg)
-		},
+		"a restart":       (*lone).start,
 	} {
 		l := newLone(t, 3, 3, nil, leased)
 		l.now = time.Second

@@ -154,16 +154,13 @@ func TestDissertation64_ReadNeedsARoundThatBeganAfterIt(t *testing.T) {
 	sent := of(raft.MsgHeartbeat, l.take())
 	require.Len(t, sent, 4)
 	require.Greater(t, sent[0].Round, old)
-	echo := func(id raft.ReplicaID, round uint64) {
-		l.receive(raft.Message{Type: raft.MsgHeartbeatResp, From: id, Term: 1, LogIndex: 1, Round: round})
-	}
 	for id := raft.ReplicaID(2); id <= 5; id++ {
-		echo(id, old)
+		l.echo(id, old)
 	}
-	echo(2, sent[0].Round)
-	echo(2, sent[0].Round)
+	l.echo(2, sent[0].Round)
+	l.echo(2, sent[0].Round)
 	require.Empty(t, l.grants)
-	echo(3, sent[0].Round)
+	l.echo(3, sent[0].Round)
 	require.Equal(t, []raft.ReadGrant{{ID: 1, Index: 1}}, l.grants)
 }
 

@@ -23,30 +23,31 @@ func plain(c *raft.Config) { c.PreVote, c.CheckQuorum = false, false }
 // input.
 type lone struct {
 	t       require.TestingT
+	cfg     raft.Config
 	r       *raft.Raft
 	now     time.Duration
 	disk    rafttest.Disk
 	pending []raft.Persist
 	slow    bool
 	grants  []raft.ReadGrant
-	dropped []uint64
 }
 
 // newLone starts replica 1 of n with a log of these terms, in this term.
 func newLone(t require.TestingT, n int, term uint64, log []uint64, change ...func(*raft.Config)) *lone {
-	l := &lone{t: t, disk: rafttest.Disk{State: raft.HardState{Term: term}, Entries: rafttest.LogOfTerms(log...)}}
 	cfg := rafttest.DefaultConfig(n)
 	cfg.ID, cfg.ElectionTimeout, cfg.HeartbeatInterval = 1, election, heartbeat
 	plain(&cfg)
 	for _, f := range change {
 		f(&cfg)
 	}
-	l.start(cfg)
+	l := &lone{t: t, cfg: cfg, disk: rafttest.Disk{State: raft.HardState{Term: term}, Entries: rafttest.LogOfTerms(log...)}}
+	l.start()
 	return l
 }
 
-func (l *lone) start(cfg raft.Config) {
-	r, err := raft.New(cfg, l.disk.Restored(math.MaxInt), l.now)
+// start starts the replica from its disk.
+func (l *lone) start() {
+	r, err := raft.New(l.cfg, l.disk.Restored(math.MaxInt), l.now)
 	require.NoError(l.t, err)
 	l.r, l.pending = r, nil
 	l.take()
@@ -61,7 +62,6 @@ func (l *lone) take() []raft.Message {
 		require.NoError(l.t, l.r.CheckInvariants())
 		sent = append(sent, out.Messages...)
 		l.grants = append(l.grants, out.Reads...)
-		l.dropped = append(l.dropped, out.DroppedReads...)
 		if out.HasPersist {
 			l.pending = append(l.pending, out.Persist)
 		}

@@ -128,24 +128,6 @@ func (w *watch) strike() {
 	w.calm()
 }
 
-// recover ends all faults and lets the group come to rest without anybody asking it for anything.
-func (w *watch) recover() {
-	w.lose, w.double, w.syncDisk, w.delay, w.filter = 0, 0, true, time.Millisecond, nil
-	w.recoverNodes()
-}
-
-// recoverNodes ends what is wrong with nodes and links, but for loss and delay.
-func (w *watch) recoverNodes() {
-	clear(w.cut)
-	for _, id := range w.ids {
-		if w.nodes[id] == nil {
-			w.start(id)
-		}
-		w.persistSome(id)
-		w.after(id)
-	}
-}
-
 // drowse takes a random step of a schedule with few requests and many faults.
 func (w *watch) drowse(i int) {
 	id := w.ids[w.rng.IntN(len(w.ids))]

@@ -349,8 +349,7 @@ func TestQuiescentLeaderServesRequests(t *testing.T) {
 	only(t, s.flush(), MsgTimeoutNow)
 
 	s = quiescentLeader(t, nil)
-	index, _, err := s.ProposeChange(s.now, []confchange.Change{change(confchange.Remove, 3)})
-	require.NoError(t, err)
+	index := s.mustChange(change(confchange.Remove, 3))
 	require.Len(t, of(to(s.flush(), 3), MsgAppend), 1, "the one that goes is told")
 	s.ackTo(2, index)
 	require.False(t, s.Configuration().Joint())

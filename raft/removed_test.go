@@ -33,8 +33,7 @@ func TestReplicaThatIsOutIsTold(t *testing.T) {
 func TestOnlyACommittedConfigurationExcludes(t *testing.T) {
 	s := leading(t, 3, nil)
 	ask := Message{Type: MsgPreVote, From: 3, Term: 7, LogIndex: 1, LogTerm: 6}
-	index, _, err := s.ProposeChange(s.now, []confchange.Change{changed(confchange.Remove, 3)})
-	require.NoError(t, err)
+	index := s.mustChange(changed(confchange.Remove, 3))
 	s.flush()
 	require.Empty(t, s.answer(ask), "it may still be rolled back")
 	s.ackAll(2)

@@ -113,8 +113,7 @@ func TestBestTargetHasTheLongestLog(t *testing.T) {
 
 // change has the leader propose a change and followers acknowledge it, up to its last entry.
 func (s *solo) change(from []ReplicaID, changes ...confchange.Change) []Message {
-	_, _, err := s.ProposeChange(s.now, changes)
-	require.NoError(s.t, err)
+	s.mustChange(changes...)
 	var sent []Message
 	for s.Configuration().Joint() || s.ConfigIndex() > s.Commit() {
 		for _, id := range from {
@@ -180,8 +179,7 @@ func TestRemovedLeaderHandsOver(t *testing.T) {
 // Claim: a transfer during a change needs an incoming voter. Method: a demotion.
 func TestTransferDuringAChange(t *testing.T) {
 	s := leading(t, 4, nil)
-	_, _, err := s.ProposeChange(s.now, []confchange.Change{changed(confchange.Demote, 4)})
-	require.NoError(t, err)
+	s.mustChange(changed(confchange.Demote, 4))
 	require.ErrorIs(t, s.Transfer(s.now, 4), ErrBadTransfer, "it is on its way out")
 	require.NoError(t, s.Transfer(s.now, 3))
 	s.flush()
