@@ -17,9 +17,7 @@ import (
 
 // openSmall opens an engine whose buffer is full after 4 KiB.
 func openSmall(t *testing.T, fs vfs.FS) *storage.Pebble {
-	e, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{MemTableBytes: 64 << 10})
-	require.NoError(t, err)
-	return e
+	return openPebble(t, fs, dataDir, storage.PebbleOptions{MemTableBytes: 64 << 10})
 }
 
 // Goal: a get finds the newest write, wherever that is on its way from the buffer to Pebble.

@@ -178,8 +178,7 @@ func changed(b []byte) []byte {
 // between opening and reading.
 func TestATableCutShortUnderARunningEngine(t *testing.T) {
 	dir := t.TempDir()
-	e, err := storage.OpenPebble(dir, storage.Files(vfs.Default), storage.PebbleOptions{})
-	require.NoError(t, err)
+	e := openPebble(t, vfs.Default, dir, storage.PebbleOptions{})
 	value := make([]byte, 100_000)
 	for i := range value {
 		value[i] = byte(i * i >> 7)
@@ -194,8 +193,7 @@ func TestATableCutShortUnderARunningEngine(t *testing.T) {
 	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
 	require.NoError(t, err)
 	require.Len(t, tables, 1)
-	e, err = storage.OpenPebble(dir, storage.Files(vfs.Default), storage.PebbleOptions{})
-	require.NoError(t, err)
+	e = openPebble(t, vfs.Default, dir, storage.PebbleOptions{})
 	require.NoError(t, os.Truncate(tables[0], 1000))
 	_, _, err = e.Get([]byte("c"))
 	require.Error(t, err)

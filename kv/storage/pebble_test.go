@@ -15,31 +15,49 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
+func openPebble(t *testing.T, fs vfs.FS, dir string, opts storage.PebbleOptions) *storage.Pebble {
+	e, err := storage.OpenPebble(dir, storage.Files(fs), opts)
+	require.NoError(t, err)
+	return e
+}
+
+// storeOnePair leaves a closed engine with k=v in dir.
+func storeOnePair(t *testing.T, fs vfs.FS, dir string) {
+	e := openPebble(t, fs, dir, storage.PebbleOptions{})
+	apply(t, e, func(b env.Batch) { b.Set([]byte("k"), []byte("v")) })
+	require.NoError(t, e.Flush())
+	require.NoError(t, e.Close())
+}
+
+// removeMarker removes the file that names Pebble's current manifest.
+func removeMarker(t *testing.T, fs vfs.FS) {
+	names, err := fs.List(dataDir)
+	require.NoError(t, err)
+	for _, name := range names {
+		if strings.HasPrefix(name, "marker.manifest") {
+			require.NoError(t, fs.Remove(fs.PathJoin(dataDir, name)))
+		}
+	}
+}
+
 // Goal: a directory that is open elsewhere is rejected with a clear message, and
 // can be opened once it is free. Method: open it twice.
 func TestADirectoryInUseIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
-	one, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
-	require.NoError(t, err)
-	_, err = storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
+	one := openPebble(t, fs, dataDir, storage.PebbleOptions{})
+	_, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
 	require.ErrorContains(t, err, "in use by another process")
 	require.ErrorContains(t, err, dataDir)
 	require.NoError(t, one.Close())
-	one, err = storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
-	require.NoError(t, err)
+	one = openPebble(t, fs, dataDir, storage.PebbleOptions{})
 	require.NoError(t, one.Close())
 }
 
 // Goal: it works on real files. Method: write, flush, reopen in a temporary directory.
 func TestPebbleOnRealFiles(t *testing.T) {
 	dir := t.TempDir() + "/a/b"
-	e, err := storage.OpenPebble(dir, storage.Files(vfs.Default), storage.PebbleOptions{})
-	require.NoError(t, err)
-	apply(t, e, func(b env.Batch) { b.Set([]byte("k"), []byte("v")) })
-	require.NoError(t, e.Flush())
-	require.NoError(t, e.Close())
-	e, err = storage.OpenPebble(dir, storage.Files(vfs.Default), storage.PebbleOptions{})
-	require.NoError(t, err)
+	storeOnePair(t, vfs.Default, dir)
+	e := openPebble(t, vfs.Default, dir, storage.PebbleOptions{})
 	require.Equal(t, []string{"k=v"}, dump(t, e, "a", "z"))
 	require.NoError(t, e.Close())
 }
@@ -48,27 +66,16 @@ func TestPebbleOnRealFiles(t *testing.T) {
 // Method: remove the markers of a database that has data.
 func TestALostMarkerIsNotANewDatabase(t *testing.T) {
 	fs := vfs.NewMem()
-	e, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
-	require.NoError(t, err)
-	apply(t, e, func(b env.Batch) { b.Set([]byte("k"), []byte("v")) })
-	require.NoError(t, e.Flush())
-	require.NoError(t, e.Close())
-	names, err := fs.List(dataDir)
-	require.NoError(t, err)
-	for _, name := range names {
-		if strings.HasPrefix(name, "marker.manifest") {
-			require.NoError(t, fs.Remove(fs.PathJoin(dataDir, name)))
-		}
-	}
-	_, err = storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
+	storeOnePair(t, fs, dataDir)
+	removeMarker(t, fs)
+	_, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{})
 	require.ErrorContains(t, err, "no marker of a manifest")
 }
 
 // Goal: readers beside the writer always see whole batches (STO-1, STO-3). Method: batches
 // that write one number under many keys, while readers compare them; run with -race.
 func TestReadersSeeWholeBatches(t *testing.T) {
-	e, err := storage.OpenPebble(dataDir, storage.Files(vfs.NewMem()), storage.PebbleOptions{MemTableBytes: 64 << 10})
-	require.NoError(t, err)
+	e := openPebble(t, vfs.NewMem(), dataDir, storage.PebbleOptions{MemTableBytes: 64 << 10})
 	keys := []string{"a", "b", "c", "d", "e"}
 	var stop atomic.Bool
 	var readers sync.WaitGroup
@@ -115,8 +122,7 @@ func TestAFailedManifestWriteIsReported(t *testing.T) {
 		}
 		return nil
 	}))
-	e, err := storage.OpenPebble(dataDir, storage.Files(fs), storage.PebbleOptions{OnFailure: func(err error) { reports <- err }})
-	require.NoError(t, err)
+	e := openPebble(t, fs, dataDir, storage.PebbleOptions{OnFailure: func(err error) { reports <- err }})
 	apply(t, e, func(b env.Batch) { b.Set([]byte("k"), []byte("v")) })
 	on.Store(true)
 	require.ErrorContains(t, e.Flush(), errDisk.Error())
@@ -135,11 +141,7 @@ func TestOpeningOnAFullDiskIsAnError(t *testing.T) {
 		for room := int64(0); ; room++ {
 			mem := vfs.NewMem()
 			if used {
-				e, err := storage.OpenPebble(dataDir, storage.Files(mem), storage.PebbleOptions{})
-				require.NoError(t, err)
-				apply(t, e, func(b env.Batch) { b.Set([]byte("k"), []byte("v")) })
-				require.NoError(t, e.Flush())
-				require.NoError(t, e.Close())
+				storeOnePair(t, mem, dataDir)
 			}
 			var left atomic.Int64
 			left.Store(room)

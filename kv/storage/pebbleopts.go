@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"strings"
@@ -58,18 +59,10 @@ const (
 )
 
 func (o *PebbleOptions) setDefaults() {
-	if o.CacheBytes == 0 {
-		o.CacheBytes = DefaultCache
-	}
-	if o.MemTableBytes == 0 {
-		o.MemTableBytes = defaultMemTable
-	}
-	if o.MaxOpenFiles == 0 {
-		o.MaxOpenFiles = 1000
-	}
-	if o.ReclaimDelay == 0 {
-		o.ReclaimDelay = 5 * time.Second
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, DefaultCache)
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, defaultMemTable)
+	o.MaxOpenFiles = cmp.Or(o.MaxOpenFiles, 1000)
+	o.ReclaimDelay = cmp.Or(o.ReclaimDelay, 5*time.Second)
 	if o.RandomReads == nil {
 		o.RandomReads = new(atomic.Int64)
 	}

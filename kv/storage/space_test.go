@@ -21,8 +21,7 @@ import (
 func TestSpaceOfDeletedRangesIsGivenBack(t *testing.T) {
 	for _, size := range []int{2_000, 200_000} {
 		dir := t.TempDir()
-		e, err := storage.OpenPebble(dir, storage.Files(vfs.Default), storage.PebbleOptions{ReclaimDelay: 100 * time.Millisecond})
-		require.NoError(t, err)
+		e := openPebble(t, vfs.Default, dir, storage.PebbleOptions{ReclaimDelay: 100 * time.Millisecond})
 		random := rand.NewChaCha8([32]byte{1})
 		const groups = 4
 		for n := range 40 {

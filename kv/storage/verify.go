@@ -24,24 +24,14 @@ func ReadPebble(dir string, files env.FS) (env.Snapshot, error) {
 	return pebbleReadOnly{p}, nil
 }
 
-// pebbleReadOnly is the part of Pebble that does not write.
-type pebbleReadOnly struct{ p *Pebble }
-
-// Get implements env.Reader.
-func (r pebbleReadOnly) Get(key []byte) ([]byte, bool, error) { return r.p.Get(key) }
-
-// Scan implements env.Reader.
-func (r pebbleReadOnly) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
-	return r.p.Scan(lo, hi, fn)
-}
+// pebbleReadOnly is an engine that was opened for reading. Its state does not change, so it can
+// serve as a snapshot.
+type pebbleReadOnly struct{ *Pebble }
 
 // ScanBack implements env.Snapshot.
 func (r pebbleReadOnly) ScanBack(lo, hi []byte, fn func(key, value []byte) bool) error {
-	return r.p.scanNewest(lo, hi, true, fn)
+	return r.scanNewest(lo, hi, true, fn)
 }
-
-// Close implements env.Snapshot.
-func (r pebbleReadOnly) Close() error { return r.p.Close() }
 
 func openReadOnly(dir string, files env.FS) (*Pebble, error) {
 	p := newPebble(dir, PebbleOptions{readOnly: true})

@@ -90,13 +90,7 @@ func TestNoDataIsNotDamage(t *testing.T) {
 			return
 		}
 		stopped(t, mk, files)
-		names, err = files.List(dataDir)
-		require.NoError(t, err)
-		for _, name := range names {
-			if strings.HasPrefix(name, "marker.manifest") {
-				require.NoError(t, files.Remove(files.PathJoin(dataDir, name)))
-			}
-		}
+		removeMarker(t, files)
 		require.True(t, isCorrupt(mk.verify(files)))
 		_, err = mk.open(files)
 		require.True(t, isCorrupt(err))

@@ -156,29 +156,18 @@ func (e *Engine) Close() error {
 }
 
 // snapshot is an engine that only reads.
-type snapshot struct{ engine *Engine }
-
-// Get implements env.Reader.
-func (s *snapshot) Get(key []byte) ([]byte, bool, error) { return s.engine.Get(key) }
-
-// Scan implements env.Reader.
-func (s *snapshot) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
-	return s.engine.Scan(lo, hi, fn)
-}
+type snapshot struct{ *Engine }
 
 // ScanBack implements env.Snapshot.
 func (s *snapshot) ScanBack(lo, hi []byte, fn func(key, value []byte) bool) error {
-	if s.engine.failed != nil {
-		return s.engine.failed
+	if s.failed != nil {
+		return s.failed
 	}
-	s.engine.pairs.Descend(pair{key: hi}, func(p pair) bool {
+	s.pairs.Descend(pair{key: hi}, func(p pair) bool {
 		return bytes.Equal(p.key, hi) || bytes.Compare(p.key, lo) >= 0 && fn(p.key, p.value)
 	})
 	return nil
 }
-
-// Close implements env.Snapshot.
-func (s *snapshot) Close() error { return s.engine.Close() }
 
 type writeKind uint8
 
