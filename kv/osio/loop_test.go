@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -143,20 +144,19 @@ func TestArmTicksAtTheInstant(t *testing.T) {
 }
 
 // A deadline that moves further away does not tick at the old instant: the time.Timer that fires
-// early finds nothing due.
+// early finds nothing due. Time is virtual, so that the old instant cannot pass before the move.
 func TestArmLaterReplaces(t *testing.T) {
-	loop := NewLoop(nil)
-	p := &program{}
-	ticked := make(chan env.Instant, 1)
-	p.onTick = func() { ticked <- loop.Now() }
-	start(t, loop, p)
-	var later env.Instant
-	require.NoError(t, loop.Call(t.Context(), func() { loop.Arm(loop.Now().Add(10 * time.Millisecond)) }))
-	require.NoError(t, loop.Call(t.Context(), func() {
-		later = loop.Now().Add(30 * time.Millisecond)
-		loop.Arm(later)
-	}))
-	require.GreaterOrEqual(t, <-ticked, later)
+	synctest.Test(t, func(t *testing.T) {
+		loop := NewLoop(nil)
+		loop.Clock = ClockSince(time.Now())
+		ticked := make(chan env.Instant, 1)
+		start(t, loop, &program{onTick: func() { ticked <- loop.Now() }})
+		const early, later = env.Instant(10 * time.Millisecond), env.Instant(30 * time.Millisecond)
+		require.NoError(t, loop.Call(t.Context(), func() { loop.Arm(early) }))
+		synctest.Wait() // the loop sleeps, and has set its timer
+		require.NoError(t, loop.Call(t.Context(), func() { loop.Arm(later) }))
+		require.Equal(t, later, <-ticked)
+	})
 }
 
 // OSIO-2: an idle loop sleeps. Between two calls with nothing to do no turn is taken but the calls'
@@ -176,8 +176,7 @@ func TestIdleLoopTakesNoTurns(t *testing.T) {
 // dropped, its Done is not called, and Post and Call fail.
 func TestCloseStopsEverything(t *testing.T) {
 	loop := NewLoop(nil)
-	ended := make(chan struct{})
-	go func() { loop.Run(&program{}); close(ended) }()
+	start(t, loop, &program{})
 	running, release := make(chan struct{}), make(chan struct{})
 	var finished, second, done atomic.Bool
 	loop.Post(func() {
@@ -195,7 +194,6 @@ func TestCloseStopsEverything(t *testing.T) {
 	}
 	close(release)
 	<-closed
-	<-ended
 	require.True(t, finished.Load(), "Close must wait for the running job")
 	require.False(t, second.Load())
 	require.False(t, done.Load())
@@ -230,8 +228,7 @@ func TestDrainWaitsForAllJobs(t *testing.T) {
 func TestCallEndsWithoutTheLoop(t *testing.T) {
 	loop := NewLoop(nil)
 	busy, release := make(chan struct{}), make(chan struct{})
-	ended := make(chan struct{})
-	go func() { loop.Run(&program{}); close(ended) }()
+	start(t, loop, &program{})
 	loop.Post(func() { close(busy); <-release })
 	<-busy
 	ctx, cancel := context.WithCancel(t.Context())
@@ -246,7 +243,6 @@ func TestCallEndsWithoutTheLoop(t *testing.T) {
 	}
 	close(release)
 	require.ErrorIs(t, <-called, ErrLoopClosed)
-	<-ended
 }
 
 // A loop that never ran closes, and running it afterwards does nothing.
@@ -295,14 +291,11 @@ func TestClockIsMonotonic(t *testing.T) {
 // BenchmarkPost measures what an event costs the loop, with two posters.
 func BenchmarkPost(b *testing.B) {
 	loop := NewLoop(nil)
-	ended := make(chan struct{})
-	go func() { loop.Run(&program{onTurn: func() {}}); close(ended) }()
+	start(b, loop, &program{})
 	n := 0
 	fn := func() { n++ }
 	b.ReportAllocs()
 	for b.Loop() {
 		loop.Post(fn)
 	}
-	loop.Close()
-	<-ended
 }

@@ -46,11 +46,9 @@ func TestMain(m *testing.M) {
 type program struct {
 	calls  []string
 	onTick func()
-	onTurn func()
-	from   []env.NodeID
 }
 
-func (p *program) Receive(from env.NodeID, _ []byte) { p.from = append(p.from, from) }
+func (p *program) Receive(env.NodeID, []byte) {}
 
 func (p *program) Tick() {
 	p.calls = append(p.calls, "tick")
@@ -59,12 +57,7 @@ func (p *program) Tick() {
 	}
 }
 
-func (p *program) Turn() {
-	p.calls = append(p.calls, "turn")
-	if p.onTurn != nil {
-		p.onTurn()
-	}
-}
+func (p *program) Turn() { p.calls = append(p.calls, "turn") }
 
 type job struct{ run, done func() }
 
@@ -81,7 +74,7 @@ func (j *job) Done() {
 }
 
 // start runs the loop and closes it at the end of the test.
-func start(t *testing.T, loop *Loop, p env.Program) {
+func start(t testing.TB, loop *Loop, p env.Program) {
 	t.Helper()
 	ended := make(chan struct{})
 	go func() { loop.Run(p); close(ended) }()
