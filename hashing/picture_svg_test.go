@@ -3,6 +3,7 @@ package hashing
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -82,10 +83,7 @@ func drawPicture(ours, modulo, ring growth) string {
 	b.WriteString(`<desc id="desc">Above: replicas that are copied when a node joins. Holdfast copies the least possible, a ring alone about as many, placement by modulo nearly all. Below: the largest distance of a node from its fair share. Holdfast stays below one replica, a ring alone does not.</desc>` + "\n")
 	b.WriteString(`<rect width="880" height="760" rx="8" fill="#ffffff"/>` + "\n")
 
-	most := 0
-	for _, m := range modulo.moved[1:] {
-		most = max(most, m)
-	}
+	most := slices.Max(modulo.moved[1:])
 	move := panel{b: &b, left: 60, top: 70, width: 690, height: 270, tick: 100, most: roundUp(float64(most), 100)}
 	move.frame("Replicas copied when a node joins", fmt.Sprintf("%d partitions, %d replicas each", picturePartitions, pictureReplicas))
 	move.line(modulo.moved, colorModulo, "modulo")
@@ -100,10 +98,7 @@ func drawPicture(ours, modulo, ring growth) string {
 	fmt.Fprintf(&b, `<line x1="550" y1="%.1f" x2="570" y2="%.1f" stroke="%s" stroke-width="2"/>`+"\n", legend+20, legend+20, colorRing)
 	move.text(574, legend+24, "start", "", "ring alone")
 
-	worst := 0.0
-	for _, d := range ring.deviation {
-		worst = max(worst, d)
-	}
+	worst := slices.Max(ring.deviation)
 	fair := panel{b: &b, left: 60, top: 475, width: 690, height: 220, tick: 10, most: roundUp(worst, 10)}
 	fair.frame("Largest distance of a node from its fair share, in replicas", "Holdfast: always less than one")
 	fair.bars(ring.deviation, 0.5, colorRing)

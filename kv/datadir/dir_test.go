@@ -22,6 +22,12 @@ var nodeOne = Identity{Cluster: 0xfeedfacecafebeef, ClusterName: "test", Node: 1
 
 func members(ids ...env.NodeID) []env.NodeID { return ids }
 
+func mustOpen(t require.TestingT, opts Options) *Dir {
+	d, err := Open(opts)
+	require.NoError(t, err)
+	return d
+}
+
 // populate makes a log, and in both directories a file, which stands in for the engine.
 func populate(t require.TestingT, d *Dir) {
 	l, _, err := openLog(d)
@@ -44,8 +50,7 @@ func openLog(d *Dir) (*wal.Log, *wal.Recovery, error) {
 // makeReady creates a complete data directory and closes it.
 func makeReady(t *testing.T, path string) {
 	t.Helper()
-	d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Create: true})
-	require.NoError(t, err)
+	d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Create: true})
 	populate(t, d)
 	require.NoError(t, d.MarkReady())
 	require.NoError(t, d.Close())
@@ -178,8 +183,7 @@ func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 	for _, given := range [][]env.NodeID{members(5, 1, 2, 3, 4), members(2, 1), nil} {
 		id := nodeOne
 		id.InitialMembers = slices.Clone(given)
-		d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: id})
-		require.NoError(t, err)
+		d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: id})
 		require.Equal(t, members(1, 2, 3), d.InitialMembers())
 		require.Equal(t, given, id.InitialMembers)
 		require.NoError(t, d.Close())
@@ -190,13 +194,11 @@ func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 
 	joined := Options{FS: osio.RealFS(), Path: filepath.Join(t.TempDir(), "data"), Identity: nodeOne, Create: true}
 	joined.Identity.InitialMembers = nil
-	d, err := Open(joined)
-	require.NoError(t, err)
+	d := mustOpen(t, joined)
 	populate(t, d)
 	require.NoError(t, d.MarkReady())
 	require.NoError(t, d.Close())
-	d, err = Open(Options{FS: osio.RealFS(), Path: joined.Path, Identity: nodeOne})
-	require.NoError(t, err)
+	d = mustOpen(t, Options{FS: osio.RealFS(), Path: joined.Path, Identity: nodeOne})
 	require.Empty(t, d.InitialMembers())
 	require.NoError(t, d.Close())
 }
@@ -220,8 +222,7 @@ func TestOldIdentityIsBroughtUpToDate(t *testing.T) {
 					initial = members(1, 2, 4)
 				}
 
-				d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
-				require.NoError(t, err)
+				d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
 				got, err := os.ReadFile(file)
 				require.NoError(t, err)
 				require.Equal(t, old, string(got))
@@ -245,15 +246,13 @@ func TestDirIsLocked(t *testing.T) {
 	makeReady(t, path)
 	link := filepath.Join(t.TempDir(), "link")
 	require.NoError(t, os.Symlink(path, link))
-	d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
-	require.NoError(t, err)
+	d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
 	for _, p := range []string{path, link, path + "/../data"} {
-		_, err = Open(Options{FS: osio.RealFS(), Path: p, Identity: nodeOne})
+		_, err := Open(Options{FS: osio.RealFS(), Path: p, Identity: nodeOne})
 		require.ErrorIs(t, err, ErrLocked)
 	}
 	require.NoError(t, d.Close())
-	d, err = Open(Options{FS: osio.RealFS(), Path: link, Identity: nodeOne})
-	require.NoError(t, err)
+	d = mustOpen(t, Options{FS: osio.RealFS(), Path: link, Identity: nodeOne})
 	require.NoError(t, d.Close())
 }
 
@@ -262,12 +261,10 @@ func TestDirIsLocked(t *testing.T) {
 func TestInterruptedCreationContinues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a", "b", "data")
 	opts := Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Create: true}
-	d, err := Open(opts)
-	require.NoError(t, err)
+	d := mustOpen(t, opts)
 	require.NoError(t, d.Close())
 	opts.Create = false
-	d, err = Open(opts)
-	require.NoError(t, err)
+	d = mustOpen(t, opts)
 	require.Panics(t, func() { _ = d.MarkReady() }, "ready without a log")
 	populate(t, d)
 	require.NoError(t, d.MarkReady())
@@ -285,8 +282,7 @@ func TestIdentitySurvivesCrash(t *testing.T) {
 		return c
 	}
 	opts := Options{FS: disk, Path: "/a/b/data", Identity: nodeOne, Create: true}
-	d, err := Open(opts)
-	require.NoError(t, err)
+	d := mustOpen(t, opts)
 	opts.Create = false
 
 	opened := opts
@@ -298,8 +294,7 @@ func TestIdentitySurvivesCrash(t *testing.T) {
 	populate(t, d)
 	require.NoError(t, d.MarkReady())
 	opened.FS = crash()
-	d2, err = Open(opened)
-	require.NoError(t, err)
+	d2 = mustOpen(t, opened)
 	require.Equal(t, stateReady, d2.state)
 
 	// The same crash, and then the log is gone.

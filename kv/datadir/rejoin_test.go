@@ -13,23 +13,14 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-func (d *Dir) rejoining() (reason string, is bool) {
-	if d.mark == nil {
-		return "", false
-	}
-	return d.mark.Reason, true
-}
-
 // DDIR-3: data that is set aside leaves a directory that may be empty, and that knows over all
 // starts that the node has to rejoin, until it did. Method: one life of a directory on real files.
 func TestSetAsideUntilRejoined(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	makeReady(t, path)
 	opts := Options{FS: osio.RealFS(), Path: path, Identity: nodeOne}
-	d, err := Open(opts)
-	require.NoError(t, err)
-	_, rejoining := d.rejoining()
-	require.False(t, rejoining)
+	d := mustOpen(t, opts)
+	require.Nil(t, d.mark)
 	require.True(t, d.mustHaveLog())
 	require.NoError(t, d.SetAside("frame 7 is rotten"))
 	require.FileExists(t, filepath.Join(path, "damaged-1", "wal", "file"))
@@ -37,11 +28,9 @@ func TestSetAsideUntilRejoined(t *testing.T) {
 	require.NoError(t, d.Close())
 
 	for round := range 3 {
-		d, err = Open(opts)
-		require.NoError(t, err)
-		reason, rejoining := d.rejoining()
-		require.True(t, rejoining)
-		require.Equal(t, "frame 7 is rotten", reason)
+		d = mustOpen(t, opts)
+		require.NotNil(t, d.mark)
+		require.Equal(t, "frame 7 is rotten", d.mark.Reason)
 		require.Empty(t, d.InitialMembers(), "it does not begin the cluster a second time")
 		require.False(t, d.mustHaveLog())
 		if round == 0 {
@@ -53,13 +42,10 @@ func TestSetAsideUntilRejoined(t *testing.T) {
 		}
 	}
 	require.NoError(t, d.rejoined())
-	_, rejoining = d.rejoining()
-	require.False(t, rejoining)
+	require.Nil(t, d.mark)
 	require.NoError(t, d.Close())
-	d, err = Open(opts)
-	require.NoError(t, err)
-	_, rejoining = d.rejoining()
-	require.False(t, rejoining)
+	d = mustOpen(t, opts)
+	require.Nil(t, d.mark)
 	require.True(t, d.mustHaveLog())
 	require.Empty(t, d.InitialMembers())
 	require.NoError(t, d.Close())
@@ -75,8 +61,7 @@ func TestInterruptedSetAside(t *testing.T) {
 		for n, dead := 0, true; dead; n++ {
 			disk := netsim.NewDisk(seed, netsim.DiskConfig{})
 			opts := Options{FS: disk, Path: "/data", Identity: nodeOne, Create: true}
-			d, err := Open(opts)
-			require.NoError(t, err)
+			d := mustOpen(t, opts)
 			populate(t, d)
 			require.NoError(t, d.MarkReady())
 			disk.CrashAfterOps(n)
@@ -89,9 +74,9 @@ func TestInterruptedSetAside(t *testing.T) {
 				disk.PowerLoss()
 			}
 			disk.CrashAfterOps(-1)
-			d, err = Open(opts)
+			d, err := Open(opts)
 			require.NoError(t, err, "operation %d", n)
-			if _, rejoining := d.rejoining(); rejoining {
+			if d.mark != nil {
 				after++
 				requireSetAside(t, disk, d)
 				continue
@@ -129,26 +114,22 @@ func requireSetAside(t *testing.T, fs env.FS, d *Dir) {
 func TestRejoinAfterLoss(t *testing.T) {
 	open := func(path string) *Dir {
 		opts := Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Rejoin: true}
-		d, err := Open(opts)
-		require.NoError(t, err)
+		d := mustOpen(t, opts)
 		t.Cleanup(func() { require.NoError(t, d.Close()) })
 		return d
 	}
 	complete := filepath.Join(t.TempDir(), "data")
 	makeReady(t, complete)
-	_, rejoining := open(complete).rejoining()
-	require.False(t, rejoining)
+	require.Nil(t, open(complete).mark)
 
 	lost := open(filepath.Join(t.TempDir(), "data"))
-	reason, rejoining := lost.rejoining()
-	require.True(t, rejoining)
-	require.Contains(t, reason, "empty")
+	require.NotNil(t, lost.mark)
+	require.Contains(t, lost.mark.Reason, "empty")
 
 	requireLost := func(path, why string) {
 		d := open(path)
-		reason, rejoining := d.rejoining()
-		require.True(t, rejoining)
-		require.Contains(t, reason, why)
+		require.NotNil(t, d.mark)
+		require.Contains(t, d.mark.Reason, why)
 		require.NoDirExists(t, d.WALPath())
 		require.NoDirExists(t, d.EnginePath())
 		require.Empty(t, d.InitialMembers())
@@ -178,12 +159,11 @@ func TestLostLogIsNotReplaced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "data")
 			makeReady(t, path)
-			d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
-			require.NoError(t, err)
+			d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
 			lose(t, d.WALPath())
 			before := listing(t, path)
 			for range 2 {
-				_, _, err = openLog(d)
+				_, _, err := openLog(d)
 				require.ErrorIs(t, err, wal.ErrMissing)
 				require.Equal(t, before, listing(t, path))
 			}
@@ -198,8 +178,7 @@ func TestLostLogIsNotReplaced(t *testing.T) {
 func TestRejoinAfterAnUnfinishedCreation(t *testing.T) {
 	for _, data := range []bool{false, true} {
 		opts := Options{FS: osio.RealFS(), Path: filepath.Join(t.TempDir(), "data"), Identity: nodeOne, Create: true}
-		d, err := Open(opts)
-		require.NoError(t, err)
+		d := mustOpen(t, opts)
 		if data {
 			populate(t, d)
 		}
@@ -207,11 +186,9 @@ func TestRejoinAfterAnUnfinishedCreation(t *testing.T) {
 		opts.Create = false
 		for _, rejoin := range []bool{true, true, false} {
 			opts.Rejoin = rejoin
-			d, err = Open(opts)
-			require.NoError(t, err)
-			reason, rejoining := d.rejoining()
-			require.True(t, rejoining)
-			require.Contains(t, reason, "not finished")
+			d = mustOpen(t, opts)
+			require.NotNil(t, d.mark)
+			require.Contains(t, d.mark.Reason, "not finished")
 			require.Empty(t, d.InitialMembers())
 			require.NoDirExists(t, d.WALPath())
 			require.NoDirExists(t, filepath.Join(opts.Path, "damaged-2"), "it is set aside once")
@@ -225,8 +202,7 @@ func TestRejoinAfterAnUnfinishedCreation(t *testing.T) {
 // that kept the initial members; delete the mark.
 func TestLostMarkIsHarmless(t *testing.T) {
 	reopen := func(path string, rejoin bool, then func(d *Dir)) {
-		d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Rejoin: rejoin})
-		require.NoError(t, err)
+		d := mustOpen(t, Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Rejoin: rejoin})
 		then(d)
 		require.NoError(t, d.Close())
 	}
@@ -255,8 +231,7 @@ func TestLostMarkIsHarmless(t *testing.T) {
 			require.NoError(t, os.Remove(filepath.Join(path, MarkFile)))
 			for range 2 {
 				reopen(path, false, func(d *Dir) {
-					_, rejoining := d.rejoining()
-					require.False(t, rejoining)
+					require.Nil(t, d.mark)
 					require.Empty(t, d.InitialMembers())
 					populate(t, d)
 					require.NoError(t, d.MarkReady())

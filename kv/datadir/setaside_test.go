@@ -15,8 +15,7 @@ const dir = "/data"
 
 // open opens the data directory of node 1 on a simulated disk, with a log and an engine.
 func open(t require.TestingT, disk *netsim.Disk) *Dir {
-	d, err := Open(Options{FS: disk, Path: dir, Identity: nodeOne, Create: true})
-	require.NoError(t, err)
+	d := mustOpen(t, Options{FS: disk, Path: dir, Identity: nodeOne, Create: true})
 	populate(t, d)
 	return d
 }
@@ -120,8 +119,7 @@ func TestDamagedMarkIsAMark(t *testing.T) {
 	check(string(seal(MarkFile, []string{"nothing"})))
 	populate(t, d)
 	require.NoError(t, d.Close())
-	d, err = Open(Options{FS: disk, Path: dir, Identity: nodeOne})
-	require.NoError(t, err)
+	d = mustOpen(t, Options{FS: disk, Path: dir, Identity: nodeOne})
 	require.Equal(t, "x", read(t, disk, dir+"/damaged-2/wal/file"))
 	write(t, disk, MarkFile, newer(MarkFile))
 	_, _, err = ReadMark(disk, dir)

@@ -183,18 +183,13 @@ func TestMissingLogIsNotCreatedAgain(t *testing.T) {
 	require.True(t, mustStart(t, o).Node.Rejoining())
 }
 
-// files are the contents below the directories, by name below these.
-func files(disk *netsim.Disk, dirs ...string) map[string]string {
+// files returns the contents of the files in a directory by name. There are none if it is missing.
+func files(disk *netsim.Disk, dir string) map[string]string {
 	found := map[string]string{}
-	for _, dir := range dirs {
-		names, err := disk.List(dir)
-		if err != nil {
-			continue
-		}
-		for _, name := range names {
-			b, _ := disk.VisibleBytes(disk.PathJoin(dir, name))
-			found[disk.PathJoin(dir[strings.LastIndex(dir, "/"):], name)] = string(b)
-		}
+	names, _ := disk.List(dir)
+	for _, name := range names {
+		b, _ := disk.VisibleBytes(disk.PathJoin(dir, name))
+		found[name] = string(b)
 	}
 	return found
 }

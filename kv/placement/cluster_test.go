@@ -12,7 +12,6 @@ import (
 // restful is a cluster at rest, without further random faults.
 func restful(t require.TestingT, partitions, replicas int, ids ...uint64) *simWorld {
 	w := newSim(t, 7, Cluster{Partitions: partitions, Replicas: replicas, Seed: 42}, ids...)
-	w.rest()
 	w.requireRest()
 	w.quiet = true
 	return w
@@ -32,7 +31,6 @@ func (w *simWorld) learners() (n int) {
 func (w *simWorld) requireChange(change func()) {
 	before, copied := w.places(), w.learners()
 	change()
-	w.rest()
 	w.requireRest()
 	s := w.state()
 	least := hashing.MinimalMoves(s.Cluster.hashing(), w.ring(), before)
@@ -59,7 +57,6 @@ func TestChangesOfNodesAreFollowedWithTheFewestCopies(t *testing.T) {
 	w.ledger.do(Remove(w.state(), 2, false, w.driver.Evidence(w.now, w.state(), 2)))
 	w.requireChange(func() { w.nodes[4].up = false })
 	w.ledger.do(Remove(w.state(), 4, true, w.driver.Evidence(w.now, w.state(), 4)))
-	w.rest()
 	w.requireRest()
 }
 
@@ -73,7 +70,6 @@ func TestReturnBeforeDeathCostsNothing(t *testing.T) {
 		w.round(100)
 	}
 	w.nodes[5].up = true
-	w.rest()
 	w.requireRest()
 	require.Equal(t, version, w.state().Version)
 
@@ -91,14 +87,12 @@ func TestDeadNodeStaysWantedWhereNobodyCanReplaceIt(t *testing.T) {
 		w.round(100)
 	}
 	w.now = w.now.Add(time.Hour)
-	w.rest()
 	w.requireRest()
 	for _, row := range w.places() {
 		require.Contains(t, row, uint64(2))
 		require.NotEqual(t, uint64(2), row[0])
 	}
 	w.nodes[2].up = true
-	w.rest()
 	w.requireRest()
 	require.Equal(t, copied, w.learners())
 }
@@ -107,15 +101,9 @@ func TestDeadNodeStaysWantedWhereNobodyCanReplaceIt(t *testing.T) {
 func TestWipedNodeGetsItsReplicasAgain(t *testing.T) {
 	w := restful(t, 8, 3, 1, 2, 3, 4)
 	n := w.nodes[3]
-	held := 0
-	for _, row := range w.places() {
-		for _, id := range row {
-			held += count(id == 3)
-		}
-	}
+	held := w.held(3)
 	copied := w.learners()
 	n.wipe()
-	w.rest()
 	w.requireRest()
 	require.Equal(t, held, w.learners()-copied)
 }

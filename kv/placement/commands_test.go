@@ -84,17 +84,14 @@ func TestJoinIsIdempotent(t *testing.T) {
 // belongs to another node.
 func TestRejoinNeedsTheFlagAndASilentStore(t *testing.T) {
 	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
-	wiped := plain(2)
-	wiped.Store = 201
+	wiped := withStore(2, 201)
 	_, err := Join(l.state(), wiped, false, Evidence{})
 	requireRefused(t, err, "ask it to rejoin")
 	_, err = Join(l.state(), wiped, true, Evidence{Answers: true})
 	requireRefused(t, err, "still answers")
 	l.do(Join(l.state(), wiped, true, Evidence{}))
 	require.Equal(t, uint64(201), l.state().Node(2).Store)
-	copied := plain(4)
-	copied.Store = 300
-	_, err = Join(l.state(), copied, true, Evidence{})
+	_, err = Join(l.state(), withStore(4, 300), true, Evidence{})
 	requireRefused(t, err, "belongs to node 3")
 }
 
@@ -147,10 +144,7 @@ func TestRemovalIsRefusedUntilItIsSafe(t *testing.T) {
 	requireRefused(t, remove(3, true, Evidence{Dead: true, Needed: []uint64{2, MetaGroup}}), "partition 2, the metadata group")
 	l.do(Drain(l.state(), 3, false))
 	requireRefused(t, remove(3, false, Evidence{}), "still holds the metadata group")
-	s := l.state()
-	txn := s.change(s.Cluster)
-	txn.putPartition(s.Partition(MetaGroup).with([]uint64{1, 2}), "")
-	require.True(t, l.commit(*txn))
+	l.putPartition(l.state().Partition(MetaGroup).with([]uint64{1, 2}))
 	requireRefused(t, remove(3, false, Evidence{Member: []uint64{1}}), "still holds partition 1")
 	requireRefused(t, remove(3, false, Evidence{Unknown: []uint64{4}}), "has no leader")
 	l.do(Remove(l.state(), 3, false, Evidence{}))
@@ -159,9 +153,7 @@ func TestRemovalIsRefusedUntilItIsSafe(t *testing.T) {
 
 	_, err = Join(l.state(), plain(3), true, Evidence{})
 	requireRefused(t, err, "never used again")
-	other := plain(4)
-	other.Store = 300
-	_, err = Join(l.state(), other, false, Evidence{})
+	_, err = Join(l.state(), withStore(4, 300), false, Evidence{})
 	requireRefused(t, err, "belongs to node 3")
 	_, err = SetZone(l.state(), 3, "a")
 	requireRefused(t, err, "was removed")

@@ -43,9 +43,7 @@ func TestOnlyTheLogOfTheTableCounts(t *testing.T) {
 	}
 	require.True(t, r.status(2).dead)
 	require.Equal(t, []UnknownStore{{Node: 2, Store: 201}}, r.d.Progress(r.now, r.state()).UnknownStores)
-	wiped := plain(2)
-	wiped.Store = 201
-	r.do(Join(r.state(), wiped, true, r.d.Evidence(r.now, r.state(), 2)))
+	r.do(Join(r.state(), withStore(2, 201), true, r.d.Evidence(r.now, r.state(), 2)))
 	require.True(t, r.status(2).eligible)
 }
 

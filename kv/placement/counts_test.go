@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -14,18 +15,12 @@ func TestCountsShowWhatIsMissing(t *testing.T) {
 	counts := func() (groups map[Phase]int, nodes map[Health]int) {
 		c := r.d.Counts(r.now, r.state())
 		total := 0
-		for phase, n := range c.Groups {
+		for _, n := range c.Groups {
 			total += n
-			if n == 0 {
-				delete(c.Groups, phase)
-			}
 		}
 		require.Equal(t, 3, total, "all partitions and the metadata group")
-		for health, n := range c.Nodes {
-			if n == 0 {
-				delete(c.Nodes, health)
-			}
-		}
+		maps.DeleteFunc(c.Groups, func(_ Phase, n int) bool { return n == 0 })
+		maps.DeleteFunc(c.Nodes, func(_ Health, n int) bool { return n == 0 })
 		return c.Groups, c.Nodes
 	}
 	r.leads(3, MetaGroup, 2, 1, voters(1, 2, 3))

@@ -8,7 +8,6 @@ import (
 
 // led returns how many partitions each node leads, or is to lead, once the cluster is at rest.
 func (w *simWorld) led() map[uint64]int {
-	w.rest()
 	w.requireRest()
 	led := map[uint64]int{}
 	for _, row := range w.places() {
@@ -90,11 +89,6 @@ func TestFewNodesLeadInLargerClusters(t *testing.T) {
 	require.LessOrEqual(t, len(w.led()), 4, "any three of the other nodes have one of these")
 	w.ledger.do(SetWeight(w.state(), 6, 200))
 	led := w.led()
-	held := 0
-	for _, row := range w.places() {
-		for _, id := range row {
-			held += count(id == 6)
-		}
-	}
+	held := w.held(6)
 	require.Equal(t, held, led[6])
 }

@@ -264,7 +264,6 @@ func TestPlacementSurvivesWhatHappensToClusters(t *testing.T) {
 			c.act()
 		}
 		c.heal()
-		c.rest()
 		c.requireRest()
 		c.quiet = true
 		c.requireChange(c.change)

@@ -66,8 +66,7 @@ func TestReceiversAreNotOverrun(t *testing.T) {
 func TestStuckMovementsDoNotWaitForEachOther(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 2, Replicas: 4}, 1, 2, 3, 4, 5, 6)
 	r.d.cfg.MaxMovesPerNode = 1
-	for group, lists := range map[uint64][2][]uint64{1: {{1, 3, 4, 6}, {1, 3, 4, 5}}, 2: {{2, 3, 5, 6}, {2, 3, 5, 4}}} {
-		target := lists[0]
+	for group, target := range map[uint64][]uint64{1: {1, 3, 4, 6}, 2: {2, 3, 5, 6}} {
 		r.put(group, 1, target...)
 		r.leads(target[0], group, 2, 1, append(voters(target[0], 3), learner(target[2], 1), learner(6, 2)))
 	}

@@ -1,8 +1,6 @@
 package placement
 
 import (
-	"cmp"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,10 +8,6 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
-
-func sortedReplicas(replicas []Replica) []Replica {
-	return slices.SortedFunc(slices.Values(replicas), func(a, b Replica) int { return cmp.Compare(a.Node, b.Node) })
-}
 
 func sampleReport() Report {
 	return Report{

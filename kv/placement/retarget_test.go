@@ -157,9 +157,7 @@ func TestReplicaInAnotherLogIsNotTheOneThatIsWanted(t *testing.T) {
 		return r.observe().reached(r.state().Partition(1))
 	}
 	wipe := func(store uint64) {
-		n := plain(3)
-		n.Store = store
-		r.do(Join(r.state(), n, true, Evidence{}))
+		r.do(Join(r.state(), withStore(3, store), true, Evidence{}))
 	}
 	require.True(t, reached(0, 0))
 	wipe(301)

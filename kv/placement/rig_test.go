@@ -53,18 +53,15 @@ func (r *rig) report(ids ...uint64) {
 
 // put writes the record of a group, which began on its first target.
 func (r *rig) put(group, epoch uint64, target ...uint64) {
-	s := r.state()
 	p := Partition{Group: group, Epoch: epoch, Replicas: target}
-	if old := s.Partition(group); old != nil {
+	if old := r.state().Partition(group); old != nil {
 		p.Version, p.Initial = old.Version, old.Initial
 	} else {
 		for _, id := range target {
 			p.Initial = append(p.Initial, Replica{id, 100 * id})
 		}
 	}
-	txn := s.change(s.Cluster)
-	txn.putPartition(p, "")
-	require.True(r.t, r.commit(*txn))
+	r.putPartition(p)
 }
 
 // voter and learner are members of this generation.
@@ -73,8 +70,7 @@ func voter(node uint64, generation uint32) MemberReport {
 }
 
 func learner(node uint64, generation uint32) MemberReport {
-	m := MemberReport{Replica: uint64(raft.MakeReplicaID(node, generation)), Store: 100 * node}
-	return m
+	return MemberReport{Replica: uint64(raft.MakeReplicaID(node, generation)), Store: 100 * node}
 }
 
 func voters(nodes ...uint64) (members []MemberReport) {
@@ -125,9 +121,7 @@ func (r *rig) step() map[uint64][]uint64 {
 // write is step, and commits the change.
 func (r *rig) write() map[uint64][]uint64 {
 	changed := r.step()
-	if txn := r.d.Step(r.now, r.state()); !txn.Empty() {
-		require.True(r.t, r.commit(txn))
-	}
+	r.do(r.d.Step(r.now, r.state()), nil)
 	return changed
 }
 
@@ -191,9 +185,20 @@ func (l *ledger) do(txn Txn, err error) {
 	}
 }
 
+// putPartition writes the record of a group.
+func (l *ledger) putPartition(p Partition) {
+	s := l.state()
+	txn := s.change(s.Cluster)
+	txn.putPartition(p, "")
+	require.True(l.t, l.commit(*txn))
+}
+
 // plain is an ordinary node with store 100*id.
-func plain(id uint64) Node {
-	return Node{ID: id, Address: fmt.Sprintf("host%d:7000", id), Store: 100 * id}
+func plain(id uint64) Node { return withStore(id, 100*id) }
+
+// withStore is an ordinary node with any store.
+func withStore(id, store uint64) Node {
+	return Node{ID: id, Address: fmt.Sprintf("host%d:7000", id), Store: store}
 }
 
 func plains(ids ...uint64) (nodes []Node) {

@@ -20,8 +20,17 @@ func (w *simWorld) places() (rows hashing.Placement) {
 	return rows
 }
 
-// requireRest checks everything that must hold without faults at the end.
+// held counts the partitions whose target has the node.
+func (w *simWorld) held(id uint64) (n int) {
+	for _, row := range w.places() {
+		n += count(slices.Contains(row, id))
+	}
+	return n
+}
+
+// requireRest lets the cluster come to rest, and checks everything that must hold then.
 func (w *simWorld) requireRest() {
+	w.rest()
 	s := w.state()
 	require.Len(w.t, s.Partitions, s.Cluster.Partitions+1, "a partition was not created")
 	w.requireGoal(s)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -71,7 +70,7 @@ func testConfig() DriverConfig {
 // newSim is a cluster of these nodes.
 func newSim(t require.TestingT, seed uint64, c Cluster, ids ...uint64) *simWorld {
 	w := &simWorld{
-		t: t, rand: rand.New(rand.NewPCG(seed, 1)), cfg: testConfig(), ledger: newLedger(t), nodes: map[uint64]*simNode{},
+		t: t, rand: rand.New(rand.NewPCG(seed, 1)), cfg: testConfig(), ledger: bootstrapped(t, c, ids...), nodes: map[uint64]*simNode{},
 		groups: map[uint64]*simGroup{}, gone: map[Gone]bool{}, loads: map[uint64]int{},
 	}
 	for _, id := range ids {
@@ -82,22 +81,14 @@ func newSim(t require.TestingT, seed uint64, c Cluster, ids ...uint64) *simWorld
 	for _, id := range initial {
 		w.nodes[id].begin(MetaGroup)
 	}
-	c.Level = feature.MaxLevel
-	w.ledger.do(Bootstrap(w.ledger.state(), c, plains(initial...)))
-	for _, id := range ids[len(initial):] {
-		w.ledger.do(Join(w.ledger.state(), plain(id), false, Evidence{}))
-	}
 	w.driver = New(w.cfg, w.now)
 	return w
 }
 
 func (w *simWorld) chance(percent int) bool { return w.rand.IntN(100) < percent }
 
-func (w *simWorld) addNode(id uint64) *simNode {
-	n := &simNode{w: w, id: id, up: true, table: &State{}}
-	n.disk = newDisk(100 * id)
-	w.nodes[id] = n
-	return n
+func (w *simWorld) addNode(id uint64) {
+	w.nodes[id] = &simNode{w: w, id: id, disk: newDisk(100 * id), up: true, table: &State{}}
 }
 
 func newDisk(store uint64) *simDisk {
@@ -318,14 +309,12 @@ func (w *simWorld) round(percent int) (changed bool) {
 
 func (w *simWorld) rejoin(n *simNode) {
 	s := w.state()
-	txn, err := Join(s, Node{ID: n.id, Address: plain(n.id).Address, Store: n.disk.store}, true, w.driver.Evidence(w.now, s, n.id))
+	txn, err := Join(s, withStore(n.id, n.disk.store), true, w.driver.Evidence(w.now, s, n.id))
 	if err != nil {
 		return
 	}
 	n.rejoins = false
-	if !txn.Empty() {
-		require.True(w.t, w.ledger.commit(txn))
-	}
+	w.ledger.do(txn, nil)
 }
 
 // expendable reports whether all groups keep a majority without the node.

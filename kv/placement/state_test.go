@@ -34,8 +34,6 @@ func TestContradictionsAreRefused(t *testing.T) {
 	part := func(group uint64, at ...uint64) []byte {
 		return AppendPartition(nil, &Partition{Group: group, Epoch: 1, Replicas: at, Initial: []Replica{{1, 100}}})
 	}
-	twin := plain(4)
-	twin.Store = 100
 	for name, x := range map[string]struct {
 		pair Pair
 		want error
@@ -46,7 +44,7 @@ func TestContradictionsAreRefused(t *testing.T) {
 		"wrong group":     {Pair{[]byte("part/2"), part(3, 1), 1}, errPartition},
 		"no such group":   {Pair{[]byte("part/5"), part(5, 1), 1}, errState},
 		"no such node":    {Pair{[]byte("part/1"), part(1, 9), 1}, errState},
-		"same log":        {Pair{[]byte("node/4"), node(twin), 1}, errState},
+		"same log":        {Pair{[]byte("node/4"), node(withStore(4, 100)), 1}, errState},
 		"from the future": {Pair{[]byte("node/4"), node(plain(4)), l.index + 1}, errState},
 		"never written":   {Pair{[]byte("node/4"), node(plain(4)), 0}, errState},
 		"damaged":         {Pair{[]byte("cluster"), []byte{1}, l.index}, canon.ErrShort},
@@ -66,12 +64,8 @@ func TestContradictionsAreRefused(t *testing.T) {
 // that has lost its data since.
 func TestTableSaysWhichLogIsMeant(t *testing.T) {
 	l := bootstrapped(t, Cluster{Partitions: 2, Replicas: 2}, 1, 2)
-	txn := l.state().change(l.state().Cluster)
-	txn.putPartition(Partition{Group: 1, Epoch: 1, Replicas: []uint64{2, 1}, Initial: []Replica{{1, 100}, {2, 200}}}, "")
-	require.True(t, l.commit(*txn))
-	again := plain(1)
-	again.Store = 101
-	l.do(Join(l.state(), again, true, Evidence{}))
+	l.putPartition(Partition{Group: 1, Epoch: 1, Replicas: []uint64{2, 1}, Initial: []Replica{{1, 100}, {2, 200}}})
+	l.do(Join(l.state(), withStore(1, 101), true, Evidence{}))
 	s := l.state()
 	epoch, wants := s.Target(1)
 	require.Equal(t, uint64(1), epoch)

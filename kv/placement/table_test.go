@@ -3,6 +3,7 @@ package placement
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,9 +70,7 @@ func TestDamagedTablesAreRefused(t *testing.T) {
 
 	l := newLedger(t)
 	l.do(Bootstrap(l.state(), Cluster{Partitions: 1, Replicas: 1}, []Node{{ID: 1, Address: "a", Store: 11}}))
-	txn := l.state().change(l.state().Cluster)
-	txn.putPartition(Partition{Group: 1, Epoch: 1, Replicas: []uint64{1}, Initial: []Replica{{1, 10}}}, "")
-	require.True(t, l.commit(*txn))
+	l.putPartition(Partition{Group: 1, Epoch: 1, Replicas: []uint64{1}, Initial: []Replica{{1, 10}}})
 	twoForms := bytes.Replace(AppendTable(nil, l.state()), []byte{1, byte(Up), 11, 100}, []byte{1, byte(Up), 10, 100}, 1)
 	_, err = DecodeTable(twoForms)
 	require.ErrorIs(t, err, errForm, "a store that is named though it is that of the node")
@@ -82,9 +81,7 @@ func FuzzTable(f *testing.F) {
 	f.Add(AppendTable(nil, &State{}))
 	f.Add(AppendTable(nil, largeTable(f, 3, 4)))
 	l := bootstrapped(f, Cluster{Partitions: 2, Replicas: 2, Name: "x"}, 1, 2)
-	txn := l.state().change(l.state().Cluster)
-	txn.putPartition(Partition{Group: 1, Epoch: 7, Replicas: []uint64{2}, Initial: []Replica{{1, 99}, {2, 200}}}, "")
-	l.commit(*txn)
+	l.putPartition(Partition{Group: 1, Epoch: 7, Replicas: []uint64{2}, Initial: []Replica{{1, 99}, {2, 200}}})
 	f.Add(AppendTable(nil, l.state()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := DecodeTable(b)
@@ -111,8 +108,8 @@ func BenchmarkDriver(b *testing.B) {
 			continue // which would have to grow
 		}
 		x := ReplicaReport{Group: p.Group, Replica: p.Replicas[0], Term: 2, Epoch: 1, Leader: true, Settled: true, Index: 9}
-		for _, r := range sortedReplicas(p.Initial) {
-			x.Members = append(x.Members, MemberReport{Replica: r.Node, Voter: true, CaughtUp: true})
+		for _, id := range slices.Sorted(slices.Values(p.Replicas)) {
+			x.Members = append(x.Members, MemberReport{Replica: id, Voter: true, CaughtUp: true})
 		}
 		reports[p.Replicas[0]].Replicas = append(reports[p.Replicas[0]].Replicas, x)
 	}

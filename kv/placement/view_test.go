@@ -113,9 +113,7 @@ func TestLostLogsAreNoMajority(t *testing.T) {
 	r.report(1, 2, 3)
 	require.Empty(t, r.d.Evidence(r.now, r.state(), 3).Needed)
 	r.after(4 * time.Second)
-	wiped := plain(2)
-	wiped.Store = 201
-	r.do(Join(r.state(), wiped, true, r.d.Evidence(r.now, r.state(), 2)))
+	r.do(Join(r.state(), withStore(2, 201), true, r.d.Evidence(r.now, r.state(), 2)))
 	r.report(1, 3)
 	r.d.HandleReport(r.now, Report{Node: 2, Store: 201})
 	require.True(t, r.d.Evidence(r.now, r.state(), 2).Answers)

@@ -2,11 +2,12 @@ package transfer
 
 import (
 	"bytes"
-	"container/heap"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"sort"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -94,13 +95,7 @@ func (s *stage) position() Position {
 	return p
 }
 
-func (s *stage) pairs() []pair {
-	var all []pair
-	for _, c := range s.chunks {
-		all = append(all, c...)
-	}
-	return all
-}
+func (s *stage) pairs() []pair { return slices.Concat(s.chunks...) }
 
 func parsePairs(data []byte) []pair {
 	var out []pair
@@ -113,23 +108,8 @@ func parsePairs(data []byte) []pair {
 
 // event is something that happens at a time.
 type event struct {
-	at  env.Instant
-	seq int
-	do  func()
-}
-
-type events []event
-
-func (e events) Len() int { return len(e) }
-func (e events) Less(i, j int) bool {
-	return e[i].at < e[j].at || e[i].at == e[j].at && e[i].seq < e[j].seq
-}
-func (e events) Swap(i, j int) { e[i], e[j] = e[j], e[i] }
-func (e *events) Push(x any)   { *e = append(*e, x.(event)) }
-func (e *events) Pop() any {
-	last := (*e)[len(*e)-1]
-	*e = (*e)[:len(*e)-1]
-	return last
+	at env.Instant
+	do func()
 }
 
 // peer is a Sender and the state that it reads.
@@ -150,8 +130,8 @@ type spent struct {
 type world struct {
 	rng    *rand.Rand
 	now    env.Instant
-	queue  events
-	seq    int
+	queue  []event // by time, and then in the order of their creation
+	seq    int     // counts the events
 	limits Limits
 
 	loss, dup float64
@@ -165,8 +145,7 @@ type world struct {
 	term   uint64
 	have   *state // installed
 
-	installs []Identity
-	broken   []string // violations of invariants
+	broken []string // violations of invariants
 }
 
 func newWorld(seed uint64, limits Limits) *world {
@@ -184,7 +163,9 @@ func (w *world) breach(format string, args ...any) {
 
 func (w *world) after(d time.Duration, do func()) {
 	w.seq++
-	heap.Push(&w.queue, event{w.now.Add(d), w.seq, do})
+	at := w.now.Add(d)
+	i := sort.Search(len(w.queue), func(i int) bool { return w.queue[i].at > at })
+	w.queue = slices.Insert(w.queue, i, event{at, do})
 }
 
 func (w *world) some(limit time.Duration) time.Duration {
@@ -363,7 +344,6 @@ func (w *world) install(req *Request) error {
 		w.breach("index %d replaces index %d", s.mark.Index, w.have.mark.Index)
 	}
 	w.have, w.disk = s, &stage{}
-	w.installs = append(w.installs, req.Identity)
 	return nil
 }
 
@@ -404,7 +384,9 @@ func (w *world) run(d time.Duration, until func() bool) bool {
 		}
 		w.now = max(w.now, next)
 		for len(w.queue) > 0 && w.queue[0].at <= w.now {
-			heap.Pop(&w.queue).(event).do()
+			e := w.queue[0]
+			w.queue = w.queue[1:]
+			e.do()
 		}
 	}
 	return false
