@@ -93,9 +93,10 @@ func TestPipelineIsBounded(t *testing.T) {
 		require.True(t, total <= c.bytes || len(ms) == 1)
 		require.GreaterOrEqual(t, len(ms), c.want)
 		require.LessOrEqual(t, len(ms), c.appends)
-		before := s.LastIndex()
-		s.answer(Message{Type: MsgAppendResp, From: 2, Term: s.Term(), LogIndex: ms[0].Entries[0].Index})
-		require.Equal(t, before, s.LastIndex())
+		last := ms[len(ms)-1]
+		sent := last.LogIndex + uint64(len(last.Entries))
+		next := to(s.answer(Message{Type: MsgAppendResp, From: 2, Term: s.Term(), LogIndex: sent}), 2)
+		require.Equal(t, sent+1, next[0].Entries[0].Index, "the acknowledgement makes room for the next entries")
 	}
 }
 
