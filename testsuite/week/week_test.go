@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/bench"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
@@ -39,9 +39,9 @@ var bounds = map[string]uint64{
 // is more than a fifth above that of the first.
 func TestWhatANodeHoldsStaysFlat(t *testing.T) {
 	d := length(t)
-	before := cpu(t)
+	before := bench.CPU()
 	r := Measure(Plan(1, d), 5*time.Minute)
-	t.Logf("%v of virtual time, %v of CPU time, %d events", r.Run.Virtual.Round(time.Second), cpu(t)-before, r.Run.Events)
+	t.Logf("%v of virtual time, %v of CPU time, %d events", r.Run.Virtual.Round(time.Second), bench.CPU()-before, r.Run.Events)
 	t.Log("\n" + table(r))
 	for _, c := range r.Run.Verdict.Evidence.Counters() {
 		t.Logf("%-40s %d", c.Name, c.Count)
@@ -78,10 +78,4 @@ func table(r *Result) string {
 func TestMeasuringChangesNothing(t *testing.T) {
 	p := Plan(2, time.Hour)
 	require.Equal(t, run.Execute(p, run.Options{}).TraceHash, Measure(p, 7*time.Minute).Run.TraceHash)
-}
-
-func cpu(t *testing.T) time.Duration {
-	var u syscall.Rusage
-	require.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
