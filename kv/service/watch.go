@@ -42,6 +42,8 @@ func (s *Service) Watch(ctx context.Context, from Origin, spec client.WatchSpec,
 		case err == nil:
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case s.Stopping(): // The client may have been closed before the watch's context has ended.
+			return ErrStopping
 		case errors.Is(err, context.DeadlineExceeded):
 			return errWatchUnreachable
 		case errors.Is(err, client.ErrOverloaded):
