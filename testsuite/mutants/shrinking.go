@@ -88,9 +88,10 @@ func (s *Shrinking) shrink(ctx context.Context, b *Builder, o *ShrinkOptions) (e
 	if !m.Simulated() {
 		return fmt.Errorf("it is found by %s, and only plans of the simulation can be shrunk", m.FoundBy())
 	}
-	// The result explains the bug, and the earliest violation makes the shortest explanation.
+	// The result explains the bug, and the earliest violation makes the shortest explanation. That
+	// is often a step of the specification, which ends the run before the mutant's own oracles fire.
 	t := m.search(o.From, explore.Swarm)
-	t.Oracles = AllOracles
+	t.Oracles, t.Wanted = AllOracles, nil
 	if o.Of != "" {
 		p, _, err := run.ReadPlan(o.Of)
 		if err != nil {

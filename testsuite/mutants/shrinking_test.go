@@ -26,7 +26,8 @@ func TestAPlantedBugIsShrunk(t *testing.T) {
 	require.Len(t, list, 1)
 	s := list[0]
 	require.NoError(t, s.Err)
-	require.True(t, s.Mutant.Names(s.Report.Shrunk.Fingerprint))
+	require.Contains(t, s.Report.Shrunk.Fingerprint, s.Mutant.Specification.Rule)
+	require.Less(t, s.Report.Runs, s.Mutant.Seeds, "the search ends at the first violation")
 	require.Equal(t, s.Report.Found.Fingerprint, s.Report.Shrunk.Fingerprint)
 	require.LessOrEqual(t, s.Report.Shrunk.After.Operations, 15)
 	require.LessOrEqual(t, s.Report.Shrunk.After.Faults, 5)
