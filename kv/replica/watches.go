@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"errors"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/kv/watch"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -30,7 +33,11 @@ func (s *watchSource) Cached(lo, hi uint64, maxBytes int) ([]raft.Entry, bool) {
 }
 
 func (s *watchSource) Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
-	return s.log.ReadEntries(s.group, lo, hi, maxBytes)
+	entries, err := s.log.ReadEntries(s.group, lo, hi, maxBytes)
+	if errors.Is(err, wal.ErrStopped) {
+		err = watch.ErrLogStopped
+	}
+	return entries, err
 }
 
 // DropOf returns the Drop that a read would get for the reason why a watch was dropped.

@@ -34,7 +34,8 @@ func TestFirstFailureIsFinal(t *testing.T) {
 		require.Same(t, first, l.Commit(b))
 		require.Same(t, first, l.Commit(NewBatch()))
 		_, err := l.ReadEntries(1, 1, 1, 10)
-		require.Same(t, first, err)
+		require.ErrorIs(t, err, first)
+		require.ErrorIs(t, err, ErrStopped)
 		require.Same(t, first, l.Close())
 		require.Equal(t, before, d.Ops())
 	}

@@ -62,6 +62,9 @@ var ErrNoEntries = errors.New("not in the log")
 // the group's mark, and so is covered by the state machine.
 var ErrCompacted = errors.New("compacted")
 
+// ErrStopped is wrapped by the error of ReadEntries after the log has failed or was closed.
+var ErrStopped = errors.New("the log has stopped")
+
 // ErrMissing is wrapped by the error of Open when Options.MustExist is set and there is no log.
 var ErrMissing = errors.New("the log is missing")
 

@@ -13,7 +13,8 @@ import (
 //
 // It fails with ErrCompacted (wrapped) if the group's mark is at lo or above; with ErrNoEntries
 // (wrapped) if the log does not hold lo or hi < lo; with a *CorruptError if what it read is
-// damaged, which does not stop the log; and with the log's own error once that is stopped.
+// damaged, which does not stop the log; and with ErrStopped and the log's own error (both
+// wrapped) once it has stopped.
 func (l *Log) ReadEntries(g raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
 	for {
 		extents, oldest, err := l.locate(g, lo, hi, maxBytes)
@@ -64,7 +65,7 @@ func (l *Log) locate(g raft.GroupID, lo, hi uint64, maxBytes int) (extents []ext
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
-		return nil, 0, l.err
+		return nil, 0, fmt.Errorf("%w: %w", ErrStopped, l.err)
 	}
 	known := l.groups[g]
 	if known == nil {

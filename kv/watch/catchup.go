@@ -1,14 +1,17 @@
 package watch
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/limit"
-
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
+
+// ErrLogStopped is the error of Log.Read after a failure that will stop the replica.
+var ErrLogStopped = errors.New("watch: the log has stopped")
 
 // catchUpJob finds the changes for lagging watches in the entries lo to hi, off the event loop. It
 // reads at most Limits.ReadBytes, so a watch may need many jobs.
@@ -107,6 +110,9 @@ func (j *catchUpJob) Done() {
 	h.limits.Observer.If(limit.WatchReadBytes, j.err == nil && j.last < j.hi)
 	for _, w := range j.watches {
 		switch {
+		case errors.Is(j.err, ErrLogStopped):
+			// The node is about to stop, and the next leader may well have the entries (HUB-6).
+			w.Watcher.WatchDropped(Stopped)
 		case j.err != nil && w.After < j.lo:
 			// Most likely the log was compacted meanwhile. The client reads the current state.
 			w.Watcher.HistoryGone()

@@ -255,6 +255,16 @@ func TestWatchesLearnThatTheHistoryIsGone(t *testing.T) {
 	}
 }
 
+// Goal: HUB-6, a failure of the log that the replica does not know of yet resets no watch.
+func TestAStoppedLogDropsWatches(t *testing.T) {
+	l := newFakeLog(t)
+	l.put("k", "1")
+	l.evicted, l.readErr = 2, ErrLogStopped
+	w := l.watch("k", 1)
+	require.True(t, l.runJob())
+	require.Equal(t, recorder{t: t, ended: true, reason: Stopped}, *w)
+}
+
 // Goal: HUB-2, a watch that needs many disk reads delays neither a live watch nor a watch that can
 // catch up from memory.
 func TestLaggingWatchesDelayNoOthers(t *testing.T) {
