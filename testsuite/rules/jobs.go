@@ -10,8 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
-// A node may run maxIdleJobs jobs within idleWindow without making progress: without applying an
-// entry, advancing a watch, responding to a client, or sending anything but votes and heartbeats.
+// A node may run maxIdleJobs jobs within idleWindow without making progress: without appending or
+// applying an entry, advancing a watch, responding to a client, or sending anything but votes and
+// heartbeats.
 const (
 	maxIdleJobs = 200
 	idleWindow  = time.Second
@@ -24,14 +25,16 @@ type idleJobs struct {
 	before uint64
 	// progressed is set if the current turn has made progress.
 	progressed bool
-	applied    map[*replica.Replica]uint64
+	logs       map[*replica.Replica]logPosition
 	watchSteps uint64
 }
+
+type logPosition struct{ last, applied uint64 }
 
 func (c *spinChecker) jobsOf(m *cluster.Member) *idleJobs {
 	j := c.jobs[m]
 	if j == nil {
-		j = &idleJobs{progressed: true, applied: map[*replica.Replica]uint64{}}
+		j = &idleJobs{progressed: true, logs: map[*replica.Replica]logPosition{}}
 		c.jobs[m] = j
 	}
 	return j
@@ -54,8 +57,9 @@ func (c *spinChecker) checkJobs(m *cluster.Member) {
 	j, now := c.jobsOf(m), c.env.Cluster.World.Now()
 	for group := range m.Turned() {
 		if rep := m.Replica(group); rep != nil {
-			index, _ := rep.Applied()
-			j.progressed, j.applied[rep] = j.progressed || index != j.applied[rep], index
+			applied, _ := rep.Applied()
+			at := logPosition{rep.Raft().LastIndex(), applied}
+			j.progressed, j.logs[rep] = j.progressed || at != j.logs[rep], at
 		}
 	}
 	j.progressed, j.watchSteps = j.progressed || m.WatchSteps != j.watchSteps, m.WatchSteps
