@@ -257,6 +257,9 @@ func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
 		// cannot tell who may order it to destroy a replica (NODE-19). It cleans up when it joins.
 		return ""
 	}
+	if r.leadsUnawares(t, m) {
+		return ""
+	}
 	for rep := range m.Replicas() {
 		p := t.Partition(uint64(rep.Group()))
 		if p == nil || !slices.Contains(p.Replicas, uint64(number)) && r.completes(t, p) && !r.undecided(t, rep) {
@@ -270,6 +273,14 @@ func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
 		}
 	}
 	return ""
+}
+
+// leadsUnawares reports whether a removed node takes itself for the leader of the metadata group,
+// and cannot learn better. Such a node asks nobody for the table, and gets no Raft messages
+// (NODE-30). Only CheckQuorum ends its leadership, which some plans disable, unlike any real node.
+func (r *runner) leadsUnawares(t *placement.State, m *cluster.Member) bool {
+	n, rep := t.Node(uint64(m.Number)), m.Replica(placement.MetaGroup)
+	return r.plan.Settings.NoCheckQuorum && n != nil && n.State == placement.Removed && rep != nil && rep.Raft().Role() == raft.Leader
 }
 
 // undecided reports whether a replica of a node in service may still be added to its group: its
