@@ -3,6 +3,7 @@ package main
 import (
 	"debug/buildinfo"
 	"debug/elf"
+	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -16,7 +17,7 @@ func TestDistHasEveryPlatform(t *testing.T) {
 	if *distDir == "" {
 		t.Skip("it needs the results of `make dist` in -dist; the nightly run has them")
 	}
-	platforms, err := parsePlatforms("")
+	platforms, err := parsePlatforms(os.Getenv("PLATFORMS")) // as for `make dist`
 	require.NoError(t, err)
 	for _, p := range platforms {
 		dir := t.TempDir()
