@@ -7,10 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/holdfastdb/holdfast/benchmarks/measure"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 var _ measure.AppClient = etcdClient{}
@@ -57,10 +59,17 @@ func (c etcdClient) Contender(ctx context.Context) (measure.Contender, error) {
 	}
 	return func(ctx context.Context, name string) error {
 		m := concurrency.NewMutex(session, name)
-		if err := m.Lock(ctx); err != nil {
-			return err
+		for _, step := range []func(context.Context) error{m.Lock, m.Unlock} {
+			err := step(ctx)
+			// etcd rejects requests while it is 5,000 entries behind, which 10,000 waiters can cause.
+			for errors.Is(err, rpctypes.ErrTooManyRequests) && sleep.For(ctx, 100*time.Millisecond) {
+				err = step(ctx)
+			}
+			if err != nil {
+				return err
+			}
 		}
-		return m.Unlock(ctx)
+		return nil
 	}, nil
 }
 
