@@ -21,3 +21,12 @@ func For(ctx context.Context, d time.Duration) bool {
 
 // Until is like For, but waits until the time t.
 func Until(ctx context.Context, t time.Time) bool { return For(ctx, time.Until(t)) }
+
+// Wake wakes the goroutine that receives from a channel with a buffer of one, now or later. It
+// never blocks.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

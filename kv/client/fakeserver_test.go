@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
@@ -177,7 +178,7 @@ func (s *fakeServer) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, k
 		s.mu.Lock()
 		s.open--
 		s.mu.Unlock()
-		signal(s.ended)
+		sleep.Wake(s.ended)
 	}()
 	for {
 		in, err := stream.Recv()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/hashing"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -83,7 +84,7 @@ func (f *fakeShards) handle(node int, req *kvpb.Request) *kvpb.Response {
 		}
 	}
 	if req.Kind == kvpb.RequestKind_WRITE || req.Kind == kvpb.RequestKind_TXN {
-		signal(f.writes)
+		sleep.Wake(f.writes)
 		if p == f.silent {
 			return nil
 		}

@@ -3,6 +3,7 @@ package client
 import (
 	"sync"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
@@ -55,7 +56,7 @@ func (f *flight) submit(ops []core.Op) {
 			f.mu.Lock()
 			f.results = append(f.results, result)
 			f.mu.Unlock()
-			signal(f.ready)
+			sleep.Wake(f.ready)
 		}
 		f.calls[k] = true
 		if posted, closed := f.client.box.post(event{kind: evSubmit, call: &k.call}); !posted {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
@@ -39,14 +40,6 @@ func (c *Client) keep(what kept) *keeper {
 	return k
 }
 
-// signal makes a channel with a buffer of one ready, unless it already is.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (k *keeper) run() {
 	defer k.lose()
 	f := newFlight(k.client)
@@ -56,7 +49,7 @@ func (k *keeper) run() {
 	for k.held.Err() == nil {
 		ops, at := k.turn(f.take())
 		f.submit(ops)
-		signal(k.turned)
+		sleep.Wake(k.turned)
 		if at == 0 {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
@@ -92,7 +93,7 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	signal(l.changed)
+	sleep.Wake(l.changed)
 	if ended && !res.ConditionFailed {
 		// Close may have returned already. If this fails too, the key expires.
 		_, _ = l.client.RevokeLease(ctx, l.id, [][]byte{item.Key})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -58,7 +59,7 @@ func TestRenewalsPassABlockedStream(t *testing.T) {
 	c := open(t, Config{AttemptTimeout: time.Hour}, serve(t, 1, "", func(req *kvpb.Request) *kvpb.Response {
 		switch {
 		case mayOvertake(req) && blocked.Load():
-			signal(renewed)
+			sleep.Wake(renewed)
 		case len(req.Ops) == 1 && string(req.Ops[0].Key) == "bulk":
 			blocked.Store(true)
 			select {

@@ -103,7 +103,7 @@ func (l *link) enqueue(reqs []*kvpb.Request) (dropped []uint64) {
 	for _, r := range reqs[n:] {
 		dropped = append(dropped, r.Id)
 	}
-	signal(l.wake)
+	sleep.Wake(l.wake)
 	return dropped
 }
 
@@ -125,7 +125,7 @@ func (l *link) finish() {
 	l.mu.Lock()
 	l.finishing = true
 	l.mu.Unlock()
-	signal(l.wake)
+	sleep.Wake(l.wake)
 }
 
 // hangUp closes the link once its queue is empty, or after closeGrace. The loop calls it once.

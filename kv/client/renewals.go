@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -27,7 +28,7 @@ func (q *renewalQueue) divert(reqs []*kvpb.Request, limit int) []*kvpb.Request {
 	for _, r := range reqs {
 		if q.accepts && mayOvertake(r) && len(q.requests) < limit {
 			q.requests = append(q.requests, r)
-			signal(q.wake)
+			sleep.Wake(q.wake)
 		} else {
 			others = append(others, r)
 		}
@@ -54,7 +55,7 @@ func (l *link) startRenewals(ctx context.Context) <-chan struct{} {
 		l.queue = append(l.renewals.requests, l.queue...)
 		l.renewals.accepts, l.renewals.requests = false, nil
 		l.mu.Unlock()
-		signal(l.wake)
+		sleep.Wake(l.wake)
 	}()
 	return ended
 }

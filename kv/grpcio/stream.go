@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
@@ -192,7 +193,7 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 		}
 		if revoked != nil { // a new stream may come with a new token
 			reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_UNAVAILABLE, Message: revoked.Error()})
-			signal(s.revoked)
+			sleep.Wake(s.revoked)
 			continue
 		}
 		if s.call != nil {
@@ -281,7 +282,7 @@ func (s *clientStream) flush() {
 	s.mu.Unlock()
 	clear(s.turn)
 	s.turn, s.turnBytes, s.turnHeld, s.settled, s.interim = s.turn[:0], 0, 0, pending{}, 0
-	signal(s.sendReady)
+	sleep.Wake(s.sendReady)
 }
 
 // send sends responses until the stream ends. read delivers the result of the reading goroutine.
@@ -352,14 +353,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 		s.buffered -= size
 		s.mu.Unlock()
 		s.kv.held.Add(int64(-size))
-		signal(s.room)
+		sleep.Wake(s.room)
 	}
 	return nil
-}
-
-func signal(token chan<- struct{}) {
-	select {
-	case token <- struct{}{}:
-	default:
-	}
 }

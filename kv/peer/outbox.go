@@ -1,5 +1,7 @@
 package peer
 
+import "github.com/holdfastdb/holdfast/internal/sleep"
+
 // outbox collects the links that were used in the current turn of the loop, and wakes their senders
 // once the turn has queued all its messages. Under load, one frame then carries many messages. The
 // outbox is owned by the loop.
@@ -23,16 +25,8 @@ func (o *outbox) add(l *link, m message) {
 func (o *outbox) flush() {
 	for _, l := range o.dirty {
 		l.dirty = false
-		signal(l.queue.wake)
+		sleep.Wake(l.queue.wake)
 	}
 	clear(o.dirty)
 	o.dirty = o.dirty[:0]
-}
-
-// signal puts a token into a channel, unless it already has one.
-func signal(token chan<- struct{}) {
-	select {
-	case token <- struct{}{}:
-	default:
-	}
 }

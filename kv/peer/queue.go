@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
@@ -105,7 +106,7 @@ func (q *sendQueue) take(into []message, maxBytes int) []message {
 	q.payloads = q.payloads[:rest]
 	q.bytes -= size
 	if rest == 0 {
-		signal(q.drained)
+		sleep.Wake(q.drained)
 	}
 	return into
 }

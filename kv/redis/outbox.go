@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 const (
@@ -42,7 +44,7 @@ func (o *outbox) push(k *call) {
 	o.mu.Lock()
 	o.calls = append(o.calls, k)
 	o.mu.Unlock()
-	signal(o.changed)
+	sleep.Wake(o.changed)
 }
 
 // repeatLast makes k reply to one more command. It returns false if k is not the last call, or is
@@ -61,7 +63,7 @@ func (o *outbox) close() {
 	o.mu.Lock()
 	o.closed = true
 	o.mu.Unlock()
-	signal(o.changed)
+	sleep.Wake(o.changed)
 }
 
 // next waits for the oldest call and removes it. It returns nil if the outbox is closed and empty.
@@ -148,7 +150,7 @@ func (c *conn) write() {
 		k.reply.data = nil
 		c.held.Add(-k.size)
 		c.out.unanswered.Add(-1)
-		signal(c.progress)
+		sleep.Wake(c.progress)
 	}
 	_ = out.Flush()
 }
@@ -169,12 +171,4 @@ func (s deadlineWriter) Write(p []byte) (written int, err error) {
 		s.noteIO()
 	}
 	return written, err
-}
-
-// signal wakes the goroutine that receives from a channel with a buffer of one, now or later.
-func signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }

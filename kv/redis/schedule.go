@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -282,7 +283,7 @@ func (s *schedule) end(u *unit) {
 	u.calls, u.plans, u.runExec, u.keys, u.after = nil, nil, nil, nil, nil
 	close(u.done)
 	s.running.Add(-1)
-	signal(s.conn.progress)
+	sleep.Wake(s.conn.progress)
 }
 
 // runAsBatch executes the commands of a unit as one batch. It returns false, and has changed
