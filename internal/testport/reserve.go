@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 )
 
 // Pool holds reservations until it is closed. The zero value is ready for use. It is not safe for
@@ -18,7 +19,19 @@ func (p *Pool) Address() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return l.Addr().String(), l.Close()
+	address := l.Addr().String()
+	if err := l.Close(); err != nil {
+		return "", err
+	}
+	// A child process that was forked meanwhile has a copy of the listener until it calls exec.
+	for {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return address, nil
+		}
+		_ = conn.Close() // The connection has carried no data.
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // Listen reserves a port and listens on it.
@@ -83,19 +96,11 @@ func Listen(t T) net.Listener {
 // Address reserves a port until the test ends. It refuses connections until a server listens on it.
 func Address(t T) string {
 	t.Helper()
-	l := Listen(t)
-	if err := l.Close(); err != nil {
+	var p Pool
+	t.Cleanup(p.Close)
+	address, err := p.Address()
+	if err != nil {
 		t.Fatal(err)
 	}
-	return l.Addr().String()
-}
-
-// Addresses returns n results of Address.
-func Addresses(t T, n int) []string {
-	t.Helper()
-	addresses := make([]string, n)
-	for i := range addresses {
-		addresses[i] = Address(t)
-	}
-	return addresses
+	return address
 }

@@ -3,6 +3,7 @@ package testport
 import (
 	"net"
 	"net/netip"
+	"os/exec"
 	"syscall"
 	"testing"
 
@@ -21,6 +22,18 @@ func TestAPortStaysReservedWhileItsServerIsDown(t *testing.T) {
 		err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: port.Addr().As4(), Port: int(port.Port())})
 		require.ErrorIs(t, err, syscall.EADDRINUSE)
 		l, err := net.Listen("tcp", address)
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+	}
+}
+
+func TestAPortIsFreeWhileOtherTestsStartPrograms(t *testing.T) {
+	go func() {
+		for exec.CommandContext(t.Context(), "true").Run() == nil {
+		}
+	}()
+	for range 300 {
+		l, err := net.Listen("tcp", Address(t))
 		require.NoError(t, err)
 		require.NoError(t, l.Close())
 	}

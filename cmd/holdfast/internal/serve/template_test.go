@@ -28,7 +28,7 @@ const hang = time.Minute
 // with three of them. The fourth starts first, waits for the others, and joins with its advertised
 // address.
 func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
-	addresses := testport.Addresses(t, 4)
+	addresses := []string{testport.Address(t), testport.Address(t), testport.Address(t), testport.Address(t)}
 	var peers []string
 	for i, address := range addresses[:3] {
 		peers = append(peers, fmt.Sprintf("%d=%s", i+1, address))
