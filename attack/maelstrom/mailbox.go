@@ -4,6 +4,8 @@ import (
 	"container/heap"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // maxQueued bounds the bytes that wait for one recipient, with letterCost added for each message.
@@ -74,12 +76,7 @@ func (b *mailbox) close() {
 	b.wake()
 }
 
-func (b *mailbox) wake() {
-	select {
-	case b.changed <- struct{}{}:
-	default:
-	}
-}
+func (b *mailbox) wake() { sleep.Wake(b.changed) }
 
 // take waits until a letter is due. It returns nil once the mailbox is closed. Only one goroutine
 // may call it.

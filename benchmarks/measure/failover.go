@@ -68,10 +68,7 @@ func firstWrite(ctx context.Context, client Client, key string, value []byte) er
 			ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 			defer cancel()
 			if client.Put(ctx, key, value) == nil {
-				select {
-				case succeeded <- struct{}{}:
-				default:
-				}
+				sleep.Wake(succeeded)
 			}
 		})
 		select {

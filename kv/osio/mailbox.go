@@ -1,6 +1,10 @@
 package osio
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+)
 
 // mailbox is an unbounded queue with many writers and one reader. The reader takes all waiting
 // items at once. Two slices are swapped, so that a steady state allocates nothing.
@@ -33,7 +37,7 @@ func (m *mailbox[T]) put(item T) int {
 	waiting := len(m.items)
 	m.mu.Unlock()
 	if waiting == 1 {
-		m.signal()
+		sleep.Wake(m.wake)
 	}
 	return waiting
 }
@@ -78,12 +82,5 @@ func (m *mailbox[T]) close() {
 	m.closed = true
 	m.items, m.spare = nil, nil
 	m.mu.Unlock()
-	m.signal()
-}
-
-func (m *mailbox[T]) signal() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(m.wake)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/peer"
@@ -58,12 +59,7 @@ func (b *addressBook) changed(addresses map[env.NodeID]string) {
 }
 
 // write asks run to save the current state soon. It may be called from any goroutine.
-func (b *addressBook) write() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *addressBook) write() { sleep.Wake(b.wake) }
 
 // run saves the newest addresses until end is called, and then once more.
 func (b *addressBook) run() {

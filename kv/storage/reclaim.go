@@ -47,10 +47,7 @@ func (p *Pebble) Reclaim(lo, hi []byte) {
 	r.mu.Lock()
 	r.ranges[string(lo)] = slices.Clone(hi)
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(r.wake)
 }
 
 // reclaimAll runs until the engine stops.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -123,10 +124,7 @@ func (k *keyMeter) recount(ctx context.Context, id replicaID) {
 	if k.credit > 0 {
 		return
 	}
-	select {
-	case <-time.After(pauseFactor * took):
-	case <-ctx.Done():
-	}
+	sleep.For(ctx, pauseFactor*took)
 }
 
 // addTo sets the key count of each group that has one.

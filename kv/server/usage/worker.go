@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // maxWait is how long a status request waits for new measurements (USAGE-3).
@@ -51,10 +53,7 @@ func (w *worker) run(ctx context.Context, measure func(context.Context)) {
 func (w *worker) request() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(w.wake)
 	if !w.started.IsZero() && time.Since(w.started) > maxWait {
 		return nil
 	}
