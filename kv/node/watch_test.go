@@ -104,3 +104,22 @@ func TestWatchFromBeyondTheLogIsReset(t *testing.T) {
 	require.Equal(t, kvpb.Code_HISTORY_GONE, w.code())
 	require.Zero(t, r.n.front.Usage().Watches)
 }
+
+// A new watch starts after every write that may have been acknowledged. The leader therefore
+// confirms its leadership first, because a successor may have committed more.
+func TestNewWatchStartsAtAConfirmedIndex(t *testing.T) {
+	r := newRig(t, 3).lead()
+	w := r.call(watching(0, "a"))
+	r.settle()
+	require.Empty(t, w.responses)
+	r.acceptAllFrom(2, 3)
+	r.settle()
+	require.Equal(t, kvpb.Code_OK, w.code())
+	require.Equal(t, r.status().Last, w.responses[0].Index)
+
+	w = r.call(watching(0, "a"))
+	r.settle()
+	r.depose()
+	require.Equal(t, kvpb.Code_NOT_LEADER, w.code())
+	require.Zero(t, r.n.front.Usage().Watches)
+}

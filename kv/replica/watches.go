@@ -42,12 +42,8 @@ func (s *watchSource) Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
 
 // DropOf returns the Drop that a read would get for the reason why a watch was dropped.
 func DropOf(why watch.Reason) Drop {
-	switch why {
-	case watch.NotLeader:
+	if why == watch.NotLeader {
 		return NotLeader
-	case watch.NotReady:
-		return Overloaded
-	default:
-		return Stopped
 	}
+	return Stopped
 }

@@ -130,5 +130,4 @@ func TestWatchesAreDroppedLikeReads(t *testing.T) {
 	require.False(t, stopped.ended)
 	next.r.Stop()
 	require.Equal(t, Stopped, stopped.drop)
-	require.Equal(t, Overloaded, DropOf(watch.NotReady))
 }

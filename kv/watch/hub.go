@@ -91,10 +91,6 @@ func (h *Hub) Add(w *Watch) {
 		w.Watcher.WatchDropped(Stopped)
 	case !h.host.IsLeader():
 		w.Watcher.WatchDropped(NotLeader)
-	case applied == 0:
-		w.Watcher.WatchDropped(NotReady)
-	case w.After == 0:
-		w.Watcher.Changed(applied, nil, false)
 	case w.After+1 < h.log.FirstIndex():
 		w.Watcher.HistoryGone()
 	default:

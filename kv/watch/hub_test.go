@@ -215,13 +215,11 @@ func TestWatchesGetEachChangeOnceUnderAnySchedule(t *testing.T) {
 	require.Positive(t, diskReads)
 }
 
-// Goal: a watch without a position only learns the current index, and a prefix selects keys.
-func TestWatchOfAPrefixFromTheCurrentIndex(t *testing.T) {
+// Goal: a prefix selects keys.
+func TestWatchOfAPrefix(t *testing.T) {
 	l := newFakeLog(t)
 	l.put("a/1", "old")
-	position := l.watch("a/1", 0)
-	require.Equal(t, recorder{t: t, ended: true, index: 2}, *position)
-	w := l.add(Watch{Prefix: []byte("a/"), After: position.index, Until: env.Never - 1, Credit: 100})
+	w := l.add(Watch{Prefix: []byte("a/"), After: l.Applied(), Until: env.Never - 1, Credit: 100})
 	l.put("b/1", "other")
 	l.put("a/2", "new")
 	l.turn()
@@ -345,10 +343,6 @@ func TestAllWatchesAreDroppedOnce(t *testing.T) {
 		}
 		require.Equal(t, env.Never, l.hub.Deadline())
 	}
-
-	empty := newFakeLog(t)
-	empty.entries = nil
-	require.Equal(t, NotReady, empty.watch("k", 0).reason)
 }
 
 // Goal: HUB-6, a restarted replica serves a watch from its log and its journal, and a watch that is

@@ -13,8 +13,7 @@ type Watch struct {
 	// Hub.Add copies both fields and sets them to nil.
 	Keys   [][]byte
 	Prefix []byte
-	// After is the last log index that the client has seen, and advances with each result. A watch
-	// with After 0 only asks for the current index.
+	// After is the last log index that the client has seen, and advances with each result.
 	After uint64
 	// Until is when the watch expires.
 	Until env.Instant
@@ -53,8 +52,6 @@ type Reason uint8
 const (
 	// NotLeader means that the replica is not the leader, or no longer.
 	NotLeader Reason = iota + 1
-	// NotReady means that the replica has not applied an entry yet, so it has no position to offer.
-	NotReady
 	// Stopped means that the replica has stopped.
 	Stopped
 )

@@ -19,6 +19,10 @@ func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(
 	switch req.Kind {
 	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN:
 		return o.followRead(m, req)
+	case kvpb.RequestKind_WATCH:
+		if req.WatchAfter == 0 { // The start of a watch is a read of the current index.
+			return o.followRead(m, req)
+		}
 	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_CHECK:
 		return o.specification.followList(m, req)
 	case kvpb.RequestKind_TXN:

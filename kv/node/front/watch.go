@@ -70,23 +70,34 @@ func (f *Front) watch(q *request) {
 	}
 	f.cfg.Requests.Observer.If(limit.WatchCredit, uint64(w.watch.Credit) < uint64(q.req.WatchCredit))
 	w.req = nil // A node keeps many watches for a long time, so the message must not be retained.
-	if w.watch.After > q.replica.Raft().LastIndex() {
+	if w.after == 0 || w.after > q.replica.Raft().LastIndex() {
 		q.use().Read(unknownPosition{w})
 		return
 	}
 	q.use().Watches().Add(&w.watch)
 }
 
-// unknownPosition handles a watch whose position is beyond the end of the log. Either this replica
-// is no longer the leader, or the position comes from a history that the cluster has lost, as when
-// old copies of the data directories were put back. A linearizable read tells the two apart.
+// unknownPosition handles a watch that has no position in the log, with a linearizable read.
+//
+// A new watch starts at the index of that read. The applied index would not do, because a new or a
+// deposed leader has not applied all acknowledged writes, and the watch would report them as new.
+//
+// If the position is beyond the end of the log, either this replica is no longer the leader, or the
+// position comes from a history that the cluster has lost, as when old copies of the data
+// directories were put back. The read succeeds only in the second case.
 type unknownPosition struct{ *watcher }
 
 // Read implements replica.Reader.
 func (unknownPosition) Read(*machine.Machine) int { return 0 }
 
 // ReadDone implements replica.Reader.
-func (u unknownPosition) ReadDone(uint64) { u.HistoryGone() }
+func (u unknownPosition) ReadDone(index uint64) {
+	if u.after == 0 {
+		u.Changed(index, nil, false)
+		return
+	}
+	u.HistoryGone()
+}
 
 // ReadDropped implements replica.Reader.
 func (u unknownPosition) ReadDropped(why replica.Drop) { u.drop(why) }
