@@ -94,6 +94,10 @@ func (m *Machine) PendingTxns() (prepared []PreparedTxn, decided []PreparedRef) 
 	return m.participant.list(), m.coordinator.list()
 }
 
+// OldestPrepared returns the lowest log index of any prepared transaction, or MaxUint64 if there is
+// none.
+func (m *Machine) OldestPrepared() uint64 { return m.participant.oldestIndex() }
+
 // ReadBlocked reports whether a prepared transaction will write the key if it commits. It may have
 // committed already, so a linearizable read has to wait.
 func (m *Machine) ReadBlocked(key []byte) bool { return m.participant.locks.isWritten(key) }

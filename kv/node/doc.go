@@ -68,7 +68,8 @@
 //	NODE-22 A WATCH either gets all changes after its index, or is rejected. With credit it gets a
 //	        series of responses, each with all changes after the previous response, and the response
 //	        that uses up the credit is the last. A node keeps at most front.Limits.Watches
-//	        watches, each for at most maxWatchWait.
+//	        watches, each for at most maxWatchWait. A WATCH without an index gets one from a
+//	        linearizable read, so that it does not report writes that were acknowledged before.
 //	NODE-23 When a node refuses connections (ENV-6), exactly those replicas suspect it whose leader
 //	        is on that node, including quiescent replicas.
 //	NODE-24 A node only confirms a leadership check for the replica that it has, and only while that

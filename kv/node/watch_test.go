@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/front"
 )
@@ -122,4 +123,29 @@ func TestNewWatchStartsAtAConfirmedIndex(t *testing.T) {
 	r.depose()
 	require.Equal(t, kvpb.Code_NOT_LEADER, w.code())
 	require.Zero(t, r.n.front.Usage().Watches)
+}
+
+// A transaction is acknowledged before its participants have applied it. A watch that starts in
+// between must not report it.
+func TestNewWatchStartsAfterAnAcknowledgedTransaction(t *testing.T) {
+	r, s, k := txnRig(t)
+	txn := r.call(txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[1], "v"), op(kvpb.OpKind_PUT, k[2], "v")))
+	r.turn()
+	for lane := env.Lane(0); len(txn.responses) == 0; lane = (lane + 1) % env.NumLanes {
+		r.run(lane)
+	}
+	require.Equal(t, kvpb.Code_OK, txn.code())
+	require.Equal(t, 1, r.n.Replica(1).Txns().Prepared)
+	var starts []*call
+	for _, req := range []*kvpb.Request{watching(0, k[1]), watching(0)} {
+		req.Partition = 1
+		starts = append(starts, r.call(req))
+	}
+	r.atRest()
+	for _, start := range starts {
+		require.Equal(t, kvpb.Code_OK, start.code())
+		req := watching(start.responses[0].Index, k[1])
+		req.Partition, req.WatchWaitMs = 1, 0
+		require.Empty(t, r.in(1, req).Changes)
+	}
 }

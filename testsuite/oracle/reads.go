@@ -20,8 +20,8 @@ func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(
 	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN:
 		return o.followRead(m, req)
 	case kvpb.RequestKind_WATCH:
-		if req.WatchAfter == 0 { // The start of a watch is a read of the current index.
-			return o.followRead(m, req)
+		if req.WatchAfter == 0 {
+			return o.followWatchStart(m, req)
 		}
 	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_CHECK:
 		return o.specification.followList(m, req)
@@ -52,6 +52,19 @@ func (o *Oracle) followRead(m *cluster.Member, req *kvpb.Request) (answered func
 		read.Serve(resp.Index)
 		if counter != "" {
 			o.Count(counter, 1)
+		}
+	}
+}
+
+// followWatchStart checks the position of a new watch like the index of a read.
+func (o *Oracle) followWatchStart(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+	committed, read := o.Committed(), o.followRead(m, req)
+	return func(resp *kvpb.Response) {
+		if resp.Code == kvpb.Code_OK {
+			o.ObserveRead(committed, req.Partition, resp.Index)
+		}
+		if read != nil {
+			read(resp)
 		}
 	}
 }

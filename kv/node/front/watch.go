@@ -2,6 +2,7 @@ package front
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/limit"
@@ -70,34 +71,57 @@ func (f *Front) watch(q *request) {
 	}
 	f.cfg.Requests.Observer.If(limit.WatchCredit, uint64(w.watch.Credit) < uint64(q.req.WatchCredit))
 	w.req = nil // A node keeps many watches for a long time, so the message must not be retained.
-	if w.after == 0 || w.after > q.replica.Raft().LastIndex() {
+	switch {
+	case w.after == 0:
+		f.LeaderRead(q.replica, &watchStart{watcher: w})
+	case w.after > q.replica.Raft().LastIndex():
 		q.use().Read(unknownPosition{w})
-		return
+	default:
+		q.use().Watches().Add(&w.watch)
 	}
-	q.use().Watches().Add(&w.watch)
 }
 
-// unknownPosition handles a watch that has no position in the log, with a linearizable read.
-//
-// A new watch starts at the index of that read. The applied index would not do, because a new or a
-// deposed leader has not applied all acknowledged writes, and the watch would report them as new.
-//
-// If the position is beyond the end of the log, either this replica is no longer the leader, or the
-// position comes from a history that the cluster has lost, as when old copies of the data
-// directories were put back. The read succeeds only in the second case.
+// watchStart is the linearizable read that gives a new watch its position. The applied index would
+// not do: a new or a deposed leader has not applied all acknowledged writes, and the watch would
+// report them as new.
+type watchStart struct {
+	*watcher
+	// firstRead is the applied index at the first call of Read.
+	firstRead uint64
+}
+
+// Read implements replica.Reader. A transaction is acknowledged before its participants have
+// applied it, so the watch waits for prepared transactions as other reads do. It does not wait for
+// those that are prepared in the meantime, which might never end on a busy prefix.
+func (s *watchStart) Read(m *machine.Machine) int {
+	if s.firstRead == 0 {
+		s.firstRead, _ = m.Applied()
+	}
+	if m.OldestPrepared() > s.firstRead {
+		return 0
+	}
+	if w := &s.watch; slices.ContainsFunc(w.Keys, m.ReadBlocked) || len(w.Keys) == 0 && m.ScanBlocked(w.Prefix) {
+		return replica.Blocked
+	}
+	return 0
+}
+
+// ReadDone implements replica.Reader.
+func (s *watchStart) ReadDone(index uint64) { s.Changed(index, nil, false) }
+
+// ReadDropped implements replica.Reader.
+func (s *watchStart) ReadDropped(why replica.Drop) { s.drop(why) }
+
+// unknownPosition handles a watch whose position is beyond the end of the log. Either this replica
+// is no longer the leader, or the position comes from a history that the cluster has lost, as when
+// old copies of the data directories were put back. A linearizable read tells the two apart.
 type unknownPosition struct{ *watcher }
 
 // Read implements replica.Reader.
 func (unknownPosition) Read(*machine.Machine) int { return 0 }
 
 // ReadDone implements replica.Reader.
-func (u unknownPosition) ReadDone(index uint64) {
-	if u.after == 0 {
-		u.Changed(index, nil, false)
-		return
-	}
-	u.HistoryGone()
-}
+func (u unknownPosition) ReadDone(uint64) { u.HistoryGone() }
 
 // ReadDropped implements replica.Reader.
 func (u unknownPosition) ReadDropped(why replica.Drop) { u.drop(why) }

@@ -105,6 +105,7 @@ func (w *client) submit() bool {
 		ops := w.watcher.Ops()
 		w.run.CountWatchLimits(ops)
 		for _, op := range ops {
+			w.probe(op.Watch)
 			op.Tag = &tagged{w.watcher, op.Tag}
 			w.Core.Submit(w.Host.Now(), op)
 		}
@@ -129,6 +130,17 @@ func (w *client) submit() bool {
 	return w.take() || len(out.Done) > 0
 }
 
+// probe asks for the position at which a new watch of the same keys would start. It ignores the
+// result.
+func (w *client) probe(of *core.WatchOp) {
+	if w.Probe && of != nil && of.After > 0 && !w.healed() {
+		start := &core.WatchOp{Partition: of.Partition, Keys: of.Keys, Prefix: of.Prefix}
+		w.Core.Submit(w.Host.Now(), core.Op{Kind: core.Watch, Watch: start, Tag: &tagged{}})
+	}
+}
+
+func (w *client) healed() bool { return w.run.World.Now() >= env.Instant(w.run.Plan.HealAt) }
+
 // take takes the next batch of events and checks it. It reports whether there were any.
 func (w *client) take() bool {
 	if w.paused {
@@ -144,7 +156,7 @@ func (w *client) take() bool {
 	}
 	w.check(events)
 	// A watch that restarts in the middle of a state reads it again. After healing it must finish.
-	healed := w.run.World.Now() >= env.Instant(w.run.Plan.HealAt)
+	healed := w.healed()
 	mustFinish := len(w.progress.states) > 0 && healed
 	w.batches++
 	if w.RestartEvery > 0 && w.batches >= w.RestartEvery && !mustFinish {

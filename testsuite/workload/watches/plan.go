@@ -24,6 +24,10 @@ type Watch struct {
 	Pause time.Duration `json:"pause,omitempty"`
 	// Buffer is how many bytes of events may arrive before they are taken. 0 selects the default.
 	Buffer int `json:"buffer,omitempty"`
+	// Probe makes the client ask for the position of a new watch along with each of its requests,
+	// until the cluster is healed. The oracle checks the responses, so that the start of a watch
+	// meets many more faults than it would once in a run.
+	Probe bool `json:"probe,omitempty"`
 }
 
 // Workload is the workload of watches.
@@ -59,6 +63,7 @@ func (d definition) Draw(p *plan.Plan) {
 			}
 		}
 		w.Buffer = plan.Pick(s, 0, 1, 20, 100)
+		w.Probe = s.IntN(3) == 0
 		d.Add(p, w)
 	}
 }
