@@ -24,7 +24,7 @@ func (p *Pool) Address() (string, error) {
 		return "", err
 	}
 	// A child process that was forked meanwhile has a copy of the listener until it calls exec.
-	for {
+	for start := time.Now(); time.Since(start) < time.Minute; {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
 			return address, nil
@@ -32,6 +32,7 @@ func (p *Pool) Address() (string, error) {
 		_ = conn.Close() // The connection has carried no data.
 		time.Sleep(time.Millisecond)
 	}
+	return "", fmt.Errorf("reserving a port: another process still listens on %s", address)
 }
 
 // Listen reserves a port and listens on it.
