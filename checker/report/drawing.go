@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	_ "embed" // for the form of a drawing
 	"fmt"
 	"html/template"
@@ -206,11 +205,11 @@ func transactionsOf(h *history.History, f *txn.Finding) []transaction {
 }
 
 func transactionOf(h *history.History, id history.OpID) transaction {
-	if i, ok := slices.BinarySearchFunc(h.Transactions, id, func(t history.Transaction, id history.OpID) int { return cmp.Compare(t.ID, id) }); ok {
+	if i := slices.IndexFunc(h.Transactions, func(t history.Transaction) bool { return t.ID == id }); i >= 0 {
 		t := &h.Transactions[i]
 		return transaction{name: "transaction " + h.Ref(id), client: fmt.Sprintf("client %d", t.Client), ops: t.Ops, outcome: t.Outcome, call: t.Call, back: t.Return}
 	}
-	if i, ok := slices.BinarySearchFunc(h.Operations, id, func(op history.Operation, id history.OpID) int { return cmp.Compare(op.ID, id) }); ok {
+	if i := slices.IndexFunc(h.Operations, func(op history.Operation) bool { return op.ID == id }); i >= 0 {
 		op := &h.Operations[i]
 		return transaction{name: "operation " + h.Ref(id), client: fmt.Sprintf("client %d", op.Client), ops: asTxn(op), outcome: op.Outcome, call: op.Call, back: op.Return}
 	}

@@ -156,3 +156,22 @@ func TestSingleOperationsAreDrawn(t *testing.T) {
 		"operation 1", "client 1", `wrote "k" = "1"`, "operation 2", "client 1", `read "k" = missing`,
 	}}, texts)
 }
+
+// A history from a file may number its operations in any order.
+func TestOperationsAreFoundWhateverTheirIDs(t *testing.T) {
+	h := lost("k", "v")
+	for i := range h.Operations {
+		h.Operations[i].ID = history.OpID(9 - i)
+	}
+	require.NoError(t, h.Validate())
+	d := dataOf(h)
+	require.EqualValues(t, 7, d.Findings[0].Operation)
+	require.EqualValues(t, 2, payload(t, write(t, d))["findings"].([]any)[0].(map[string]any)["op"])
+
+	for i := range h.Operations {
+		h.Operations[i].Input = history.Input{Kind: history.PutIfAbsent, Key: "k", Value: fmt.Sprint(i)}
+		h.Operations[i].Result = history.Result{Swapped: i == 0}
+	}
+	texts, _ := drawings(t, write(t, judged(h)))
+	require.Subset(t, texts[0], []string{"operation 9", "operation 7"})
+}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -306,15 +305,15 @@ func (p *payload) omit(all []history.Operation, kept []*history.Operation) {
 
 // alarm records when oracles fired, and the operations of findings.
 func (p *payload) alarm(d *Data, kept []*history.Operation, c clock) {
-	at := func(id history.OpID) int {
-		i, _ := slices.BinarySearchFunc(kept, id, func(op *history.Operation, id history.OpID) int { return cmp.Compare(op.ID, id) })
-		return i
+	at := make(map[history.OpID]int, len(kept)) // IDs need not be in the order of calls.
+	for i, op := range kept {
+		at[op.ID] = i
 	}
 	p.Findings, p.Alarms = []named{}, []alarm{}
 	for i := range d.Findings {
-		f := named{Op: at(d.Findings[i].Operation), Related: []int{}}
+		f := named{Op: at[d.Findings[i].Operation], Related: []int{}}
 		for _, id := range beside(&d.Findings[i]) {
-			f.Related = append(f.Related, at(id))
+			f.Related = append(f.Related, at[id])
 		}
 		p.Findings = append(p.Findings, f)
 	}
