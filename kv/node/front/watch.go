@@ -73,7 +73,7 @@ func (f *Front) watch(q *request) {
 	w.req = nil // A node keeps many watches for a long time, so the message must not be retained.
 	switch {
 	case w.after == 0:
-		f.LeaderRead(q.replica, &watchStart{watcher: w})
+		q.use().Read(&watchStart{watcher: w})
 	case w.after > q.replica.Raft().LastIndex():
 		q.use().Read(unknownPosition{w})
 	default:

@@ -9,5 +9,5 @@ specification:
 edits:
   - package: kv/node/front
     func: Front.watch
-    old: 'f.LeaderRead(q.replica, &watchStart{watcher: w})'
+    old: 'q.use().Read(&watchStart{watcher: w})'
     new: 'if q.replica.Raft().Role().String() == "leader" { q.use().ReadStale(&watchStart{watcher: w}) } else { q.use().Read(&watchStart{watcher: w}) }'
