@@ -182,9 +182,9 @@ func ranks(events []int64) func(event int64) int {
 
 // transactionsOf finds what a finding names. A cycle begins with the earliest call.
 func transactionsOf(h *history.History, f *txn.Finding) []transaction {
-	list := make([]transaction, len(f.Transactions))
+	list, byID := make([]transaction, len(f.Transactions)), transactionsByID(h, f.Transactions)
 	for i, id := range f.Transactions {
-		x := transactionOf(h, id)
+		x := byID[id]
 		if f.Key != "" {
 			x.keys = append(x.keys, f.Key)
 		}
@@ -204,16 +204,26 @@ func transactionsOf(h *history.History, f *txn.Finding) []transaction {
 	return slices.Concat(list[first:], list[:first])
 }
 
-func transactionOf(h *history.History, id history.OpID) transaction {
-	if i := slices.IndexFunc(h.Transactions, func(t history.Transaction) bool { return t.ID == id }); i >= 0 {
-		t := &h.Transactions[i]
-		return transaction{name: "transaction " + h.Ref(id), client: fmt.Sprintf("client %d", t.Client), ops: t.Ops, outcome: t.Outcome, call: t.Call, back: t.Return}
+// transactionsByID looks up transactions and single operations in one pass over the history, whose
+// IDs need not be in the order of calls. An unknown ID gets only a name.
+func transactionsByID(h *history.History, ids []history.OpID) map[history.OpID]transaction {
+	byID := make(map[history.OpID]transaction, len(ids))
+	for _, id := range ids {
+		byID[id] = transaction{name: fmt.Sprintf("transaction %d", id)}
 	}
-	if i := slices.IndexFunc(h.Operations, func(op history.Operation) bool { return op.ID == id }); i >= 0 {
+	for i := range h.Operations {
 		op := &h.Operations[i]
-		return transaction{name: "operation " + h.Ref(id), client: fmt.Sprintf("client %d", op.Client), ops: asTxn(op), outcome: op.Outcome, call: op.Call, back: op.Return}
+		if _, wanted := byID[op.ID]; wanted {
+			byID[op.ID] = transaction{name: "operation " + h.Ref(op.ID), client: fmt.Sprintf("client %d", op.Client), ops: asTxn(op), outcome: op.Outcome, call: op.Call, back: op.Return}
+		}
 	}
-	return transaction{name: fmt.Sprintf("transaction %d", id)}
+	for i := range h.Transactions {
+		t := &h.Transactions[i]
+		if _, wanted := byID[t.ID]; wanted {
+			byID[t.ID] = transaction{name: "transaction " + h.Ref(t.ID), client: fmt.Sprintf("client %d", t.Client), ops: t.Ops, outcome: t.Outcome, call: t.Call, back: t.Return}
+		}
+	}
+	return byID
 }
 
 // asTxn is a single operation as one of a transaction. A conditional write whose condition was not
