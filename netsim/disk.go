@@ -9,11 +9,12 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/holdfastdb/holdfast/internal/crash"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
 // SectorSize is the unit in which a power loss keeps or loses data, in bytes.
-const SectorSize = 512
+const SectorSize = crash.SectorSize
 
 // ErrCrashed is returned by a disk once its machine has crashed, and by file handles of an earlier
 // incarnation.

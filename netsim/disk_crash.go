@@ -2,7 +2,8 @@ package netsim
 
 import (
 	"bytes"
-	"slices"
+
+	"github.com/holdfastdb/holdfast/internal/crash"
 )
 
 // Kill closes all open files and releases all locks of the disk, as the exit of its process does.
@@ -28,10 +29,9 @@ func (d *Disk) crash(mode CrashMode) {
 
 // loss is one power loss in progress.
 type loss struct {
-	d      *Disk
-	rnd    uint64
-	keep   float64
-	prefix bool
+	d     *Disk
+	rnd   splitmixer
+	style crash.Style
 }
 
 var defaultKeep = []float64{0, 0.1, 0.5, 0.9, 1}
@@ -40,37 +40,32 @@ var defaultKeep = []float64{0, 0.1, 0.5, 0.9, 1}
 // remaining files.
 func (d *Disk) lose() {
 	d.losses++
-	l := &loss{d: d, rnd: mix(d.seed, d.losses)}
-	keep := d.cfg.Keep
-	if len(keep) == 0 {
-		keep = defaultKeep
+	l := &loss{d: d, rnd: splitmixer(mix(d.seed, d.losses))}
+	choices := d.cfg.Keep
+	if len(choices) == 0 {
+		choices = defaultKeep
 	}
-	l.keep = keep[below(&l.rnd, len(keep))]
-	l.prefix = chance(&l.rnd, d.cfg.Prefix) && l.keep > 0 && l.keep < 1
+	keep := choices[l.rnd.IntN(len(choices))]
+	if prefix := chance((*uint64)(&l.rnd), d.cfg.Prefix); keep > 0 {
+		l.style = crash.Style{Keep: keep, Prefix: prefix && keep < 1, Torn: d.cfg.Torn, Growth: 0.25}
+	}
 	l.names()
 	d.used = 0
 	l.tree(d.root)
-	d.note(KindDisk, "power-loss", 0, l.rnd)
+	d.note(KindDisk, "power-loss", 0, uint64(l.rnd))
 }
 
-// names decides for each directory change whether it is kept.
+// names applies the directory changes that survive. Each of them sets its names outright, so none
+// depends on an earlier one.
 func (l *loss) names() {
 	d := l.d
-	first := len(d.dirLog) // in prefix mode, the index of the first lost change
-	if l.prefix && first > 0 {
-		first = below(&l.rnd, first+1)
-	}
-	for i, op := range d.dirLog {
-		kept := i < first
-		if !l.prefix {
-			kept = chance(&l.rnd, l.keep)
-		}
+	for i, kept := range crash.Names(l.style, &l.rnd, make([][]string, len(d.dirLog))) {
 		if !kept {
 			d.stats.LostDirEntries++
 			continue
 		}
 		d.stats.KeptDirEntries++
-		for _, a := range op.set {
+		for _, a := range d.dirLog[i].set {
 			a.durably()
 		}
 	}
@@ -99,137 +94,29 @@ func (l *loss) tree(n *inode) {
 	}
 }
 
-// file decides which of a file's unsynced writes survive. The draws are keyed by the file, so they
-// do not depend on the other files.
+// file applies those of a file's unsynced writes that survive. The draws are keyed by the file, so
+// they do not depend on the other files.
 func (l *loss) file(n *inode) {
 	if len(n.pending) > 0 {
-		rnd := mix(l.rnd, n.id)
-		c := &contents{l: l, n: n, rnd: rnd, before: len(n.durable), pieces: make([]int, len(n.pending))}
-		if l.prefix {
-			c.keepPrefix()
-		} else {
-			c.keepSectors()
+		f := crash.File{Synced: int64(len(n.durable)), Size: int64(len(n.data))}
+		for _, w := range n.pending {
+			f.Writes = append(f.Writes, crash.Range{From: int64(w.off), To: int64(w.off + w.n)})
 		}
-		c.size()
-		c.count()
+		remains := l.style.File(new(splitmixer(mix(uint64(l.rnd), n.id))), f)
+		n.durable = grow(n.durable, int(remains.Size))
+		for _, p := range remains.Pieces {
+			w := n.pending[p.Write]
+			copy(n.durable[p.From:p.To], n.buf[w.start+int(p.From)-w.off:])
+		}
 		n.settled()
+		stats := l.d.stats
+		stats.KeptSectors += remains.KeptSectors
+		stats.LostSectors += remains.LostSectors
+		stats.TornSectors += remains.TornSectors
+		stats.LostWrites += remains.LostWrites
+		stats.TornWrites += remains.TornWrites
 	}
 	if !bytes.Equal(n.data, n.durable) {
 		n.data = append([]byte(nil), n.durable...)
-	}
-}
-
-// contents is the state of a power loss for one file's unsynced writes. It builds the surviving
-// content in n.durable.
-type contents struct {
-	l      *loss
-	n      *inode
-	rnd    uint64
-	before int   // durable size before the loss
-	end    int   // highest end offset of the data that was kept
-	pieces []int // number of kept sectors, by write
-}
-
-// apply puts the part of write i that is in [lo, hi) on disk.
-func (c *contents) apply(i, lo, hi int) {
-	w := c.n.pending[i]
-	lo, hi = max(lo, w.off), min(hi, w.off+w.n)
-	if lo >= hi {
-		return
-	}
-	c.n.durable = grow(c.n.durable, hi)
-	copy(c.n.durable[lo:hi], c.n.buf[w.start+lo-w.off:])
-	c.end = max(c.end, hi)
-}
-
-// keepSectors decides which version of each sector survives: the durable version, or the version
-// after any of the writes that touched the sector.
-func (c *contents) keepSectors() {
-	writers := make(map[int][]int)
-	for i, w := range c.n.pending {
-		lo, hi := sectorsOf(w.off, w.n)
-		for s := lo; s < hi; s++ {
-			writers[s] = append(writers[s], i)
-		}
-	}
-	sectors := make([]int, 0, len(writers))
-	for s := range writers {
-		sectors = append(sectors, s)
-	}
-	slices.Sort(sectors)
-	for _, s := range sectors {
-		c.keepSector(s, writers[s])
-	}
-}
-
-func (c *contents) keepSector(s int, writers []int) {
-	lo, hi := s*SectorSize, (s+1)*SectorSize
-	version := len(writers)
-	for version > 0 && !chance(&c.rnd, c.l.keep) {
-		version--
-	}
-	if version == len(writers) {
-		c.l.d.stats.KeptSectors++
-	} else {
-		c.l.d.stats.LostSectors++
-	}
-	for _, i := range writers[:version] {
-		c.apply(i, lo, hi)
-		c.pieces[i]++
-	}
-	// A torn sector has one more version on one side of the tear.
-	if version < len(writers) && c.l.keep > 0 && chance(&c.rnd, c.l.d.cfg.Torn) {
-		c.l.d.stats.TornSectors++
-		tear := lo + 1 + below(&c.rnd, SectorSize-1)
-		if chance(&c.rnd, 0.5) {
-			c.apply(writers[version], lo, tear)
-		} else {
-			c.apply(writers[version], tear, hi)
-		}
-	}
-}
-
-// keepPrefix keeps the first writes and part of the next.
-func (c *contents) keepPrefix() {
-	stats := c.l.d.stats
-	whole := below(&c.rnd, len(c.n.pending)+1)
-	for i, w := range c.n.pending {
-		lo, hi := sectorsOf(w.off, w.n)
-		if i > whole {
-			stats.LostSectors += uint64(hi - lo)
-			continue
-		}
-		keep := hi
-		if i == whole {
-			keep = lo + below(&c.rnd, hi-lo+1)
-		}
-		c.apply(i, lo*SectorSize, keep*SectorSize)
-		c.pieces[i] = keep - lo
-		stats.KeptSectors += uint64(keep - lo)
-		stats.LostSectors += uint64(hi - keep)
-		if keep < hi && chance(&c.rnd, c.l.d.cfg.Torn) {
-			stats.TornSectors++
-			c.apply(i, keep*SectorSize, keep*SectorSize+1+below(&c.rnd, SectorSize-1))
-		}
-	}
-}
-
-// size sometimes keeps the new size of a file whose new end was lost: the file
-// then ends in zeros.
-func (c *contents) size() {
-	if size := len(c.n.data); c.l.keep > 0 && max(c.before, c.end) < size && chance(&c.rnd, 0.25) {
-		c.n.durable = grow(c.n.durable, size)
-	}
-}
-
-func (c *contents) count() {
-	for i, w := range c.n.pending {
-		lo, hi := sectorsOf(w.off, w.n)
-		switch kept := c.pieces[i]; {
-		case kept == 0:
-			c.l.d.stats.LostWrites++
-		case kept < hi-lo:
-			c.l.d.stats.TornWrites++
-		}
 	}
 }

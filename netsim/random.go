@@ -99,12 +99,16 @@ func uniform(s *uint64, limit time.Duration) time.Duration {
 func below(s *uint64, n int) int { return int(splitmix(s) % uint64(n)) }
 
 // chance draws true with probability p.
-func chance(s *uint64, p float64) bool {
-	if p <= 0 {
-		return false
-	}
-	// 2^-53 steps are exact in a float64, so the comparison is the same everywhere.
-	return float64(splitmix(s)>>11)*(1.0/(1<<53)) < p
+func chance(s *uint64, p float64) bool { return p > 0 && (*splitmixer)(s).Float64() < p }
+
+// splitmixer is the state of a stream. It implements crash.Random.
+type splitmixer uint64
+
+func (s *splitmixer) IntN(n int) int { return below((*uint64)(s), n) }
+
+// Float64 has steps of 2^-53, which are exact, so comparisons are the same everywhere.
+func (s *splitmixer) Float64() float64 {
+	return float64(splitmix((*uint64)(s))>>11) * (1.0 / (1 << 53))
 }
 
 // identity numbers the draws of one source (a link, a lane). A draw is keyed by

@@ -105,7 +105,7 @@ func (f *file) Sync() error {
 	failure := m.runHooks(OpSync, f.name)
 	return f.do(0, "sync", func() error {
 		if failure != nil {
-			f.inode.dropDirty(survival(m.disk.random))
+			f.inode.dropDirty(m.disk.random)
 			return failure
 		}
 		m.disk.stats.Syncs++

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/crash"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
@@ -65,12 +66,12 @@ func TestAPowerLossKeepsWhatWasSynced(t *testing.T) {
 // MFS-2
 func TestAPowerLossKeepsAnySubsetOfUnsyncedSectors(t *testing.T) {
 	require.ElementsMatch(t, []string{"oo", "on", "no", "nn"}, outcomes(func(d *Disk, files env.FS) string {
-		f := create(t, files, "f", strings.Repeat("o", 2*sectorBytes), true)
+		f := create(t, files, "f", strings.Repeat("o", 2*crash.SectorSize), true)
 		require.NoError(t, files.SyncDir("/"))
-		_, err := f.WriteAt([]byte(strings.Repeat("n", 2*sectorBytes)), 0)
+		_, err := f.WriteAt([]byte(strings.Repeat("n", 2*crash.SectorSize)), 0)
 		require.NoError(t, err)
 		d.PowerLoss()
-		return content(t, d, "f")[sectorBytes-1 : sectorBytes+1]
+		return content(t, d, "f")[crash.SectorSize-1 : crash.SectorSize+1]
 	}))
 }
 

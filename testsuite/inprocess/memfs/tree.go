@@ -7,10 +7,9 @@ import (
 	"path"
 	"slices"
 	"strings"
-)
 
-// sectorBytes is the unit in which writes are torn.
-const sectorBytes = 512
+	"github.com/holdfastdb/holdfast/internal/crash"
+)
 
 // inode is a file or a directory.
 type inode struct {
@@ -105,21 +104,23 @@ func (t *tree) apply(c change) {
 	t.dirty = append(t.dirty, c)
 }
 
-// syncDir makes the changes of a directory durable. A rename between two directories takes the
-// earlier changes of the other directory with it.
-func (t *tree) syncDir(dir *inode) {
-	dirs, chosen := []*inode{dir}, make([]bool, len(t.dirty))
-	for i, c := range slices.Backward(t.dirty) {
-		if chosen[i] = slices.ContainsFunc(dirs, c.touches); chosen[i] && c.from.dir != nil && c.to.dir != nil {
-			dirs = append(dirs, c.from.dir, c.to.dir)
-		}
+// dirtyEntries returns the entries that each unsynced change touches.
+func (t *tree) dirtyEntries() (all [][]entry) {
+	for _, c := range t.dirty {
+		all = append(all, slices.DeleteFunc([]entry{c.from, c.to}, func(e entry) bool { return e.dir == nil }))
 	}
+	return all
+}
+
+// syncDir makes the changes of a directory durable. A rename between two directories takes the
+// earlier changes of its other name with it.
+func (t *tree) syncDir(dir *inode) {
 	var rest []change
-	for i, c := range t.dirty {
-		if chosen[i] {
-			c.persist()
+	for i, durable := range crash.Synced(t.dirtyEntries(), func(i int) bool { return t.dirty[i].touches(dir) }) {
+		if durable {
+			t.dirty[i].persist()
 		} else {
-			rest = append(rest, c)
+			rest = append(rest, t.dirty[i])
 		}
 	}
 	t.dirty = rest
@@ -164,34 +165,26 @@ func (t *tree) clone() *tree {
 }
 
 // survival draws which unsynced sectors or changes survive: none, a prefix, or any subset.
-func survival(random *rand.Rand) func() bool {
-	switch random.IntN(4) {
-	case 0:
-		alive := true
-		return func() bool { alive = alive && random.IntN(4) > 0; return alive }
-	case 1:
-		return func() bool { return random.IntN(2) == 0 }
-	}
-	return func() bool { return false }
+func survival(random *rand.Rand) crash.Style {
+	styles := [...]crash.Style{{Prefix: true}, {Keep: 0.5}, {}, {}}
+	return styles[random.IntN(len(styles))]
 }
 
 // losePower leaves only what is durable (MFS-1, MFS-2), and returns how many unsynced sectors and
 // changes were lost.
 func (t *tree) losePower(random *rand.Rand) (lost int) {
-	survives, stuck := survival(random), map[entry]bool{}
-	for _, c := range t.dirty {
-		if !stuck[c.from] && !stuck[c.to] && survives() {
-			c.persist()
-			continue
+	for i, kept := range crash.Names(survival(random), random, t.dirtyEntries()) {
+		if kept {
+			t.dirty[i].persist()
+		} else {
+			lost++
 		}
-		lost++
-		stuck[c.from], stuck[c.to] = c.from.dir != nil, c.to.dir != nil
 	}
 	t.dirty = nil
 	var revert func(*inode)
 	revert = func(n *inode) {
 		n.entries = maps.Clone(n.syncedEntries)
-		lost += n.dropDirty(survival(random))
+		lost += n.dropDirty(random)
 		for _, name := range slices.Sorted(maps.Keys(n.entries)) {
 			revert(n.entries[name])
 		}
@@ -202,23 +195,21 @@ func (t *tree) losePower(random *rand.Rand) (lost int) {
 
 // dropDirty makes some unsynced sectors of a file durable, drops the others, and returns how many
 // it dropped.
-func (n *inode) dropDirty(survives func() bool) (lost int) {
+func (n *inode) dropDirty(random *rand.Rand) (lost int) {
 	if len(n.dirty) == 0 {
 		return 0
 	}
+	f := crash.File{Synced: int64(len(n.synced)), Size: int64(len(n.data))}
 	for _, w := range n.dirty {
-		for offset, data := w.offset, w.data; len(data) > 0; {
-			size := min(len(data), sectorBytes-offset%sectorBytes)
-			if survives() {
-				n.synced = overwrite(n.synced, offset, data[:size])
-			} else {
-				lost++
-			}
-			offset, data = offset+size, data[size:]
-		}
+		f.Writes = append(f.Writes, crash.Range{From: int64(w.offset), To: int64(w.offset + len(w.data))})
+	}
+	remains := survival(random).File(random, f)
+	for _, p := range remains.Pieces {
+		w := n.dirty[p.Write]
+		n.synced = overwrite(n.synced, int(p.From), w.data[int(p.From)-w.offset:int(p.To)-w.offset])
 	}
 	n.data, n.dirty = bytes.Clone(n.synced), nil
-	return lost
+	return int(remains.LostSectors)
 }
 
 // walk calls visit for each file below a directory, in the order of the names.
