@@ -1,4 +1,4 @@
-// Package sandbox starts an unmodified program so that the caller sees, and can delay or reject,
+// Package sandbox starts an unmodified program so that the caller sees, and can delay or answer,
 // the system calls that it chooses. It needs no privileges, and works with static programs and Go
 // programs too, since it uses a seccomp filter with user notification (seccomp_unotify(2)). It is a
 // tool for tests, not a security boundary.

@@ -36,8 +36,12 @@ func compile(rules []Rule) []unix.SockFilter {
 			action = result(unix.SECCOMP_RET_ERRNO | uint32(r.Reject))
 		}
 		body := []unix.SockFilter{action}
-		if r.Flags != 0 {
-			body = []unix.SockFilter{load(offsetArgs + 8*uint32(r.Arg)), jump(unix.BPF_JSET, r.Flags, 0, 1), action, load(offsetNumber)}
+		if r.Flags != 0 || r.Equal {
+			comparison := uint16(unix.BPF_JSET)
+			if r.Equal {
+				comparison = unix.BPF_JEQ
+			}
+			body = []unix.SockFilter{load(offsetArgs + 8*uint32(r.Arg)), jump(comparison, r.Flags, 0, 1), action, load(offsetNumber)}
 		}
 		program = append(program, jump(unix.BPF_JEQ, uint32(r.Number), 0, uint8(len(body))))
 		program = append(program, body...)

@@ -5,9 +5,9 @@ package sandbox
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
-	"runtime/debug"
 	"syscall"
 	"unsafe"
 
@@ -155,17 +155,9 @@ func launch(caller channel, argv []string) error {
 		}
 		return execute(caller, argv)
 	}
-	// Until the caller has the listener, an intercepted call would wait forever. The garbage
-	// collector is the only part of the runtime that could make such a call on this thread.
-	debug.SetGCPercent(-1)
-	listener, err := install(m.Filter)
-	if err != nil {
+	if err := install(m.Filter, caller); err != nil {
 		return caller.send(message{Error: err.Error(), Unavailable: true})
 	}
-	if err := caller.send(message{Pid: os.Getpid()}, listener); err != nil {
-		return err
-	}
-	_ = unix.Close(listener)
 	return execute(caller, argv)
 }
 
@@ -177,23 +169,50 @@ func execute(caller channel, argv []string) error {
 	return os.NewSyscallError("exec", syscall.Exec(argv[0], argv, os.Environ()))
 }
 
-// install applies a filter to this thread, and returns its listener.
-func install(filter []unix.SockFilter) (int, error) {
+// install applies a filter to this thread, and sends its listener to the caller.
+func install(filter []unix.SockFilter, caller channel) error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return -1, fmt.Errorf("prctl(PR_SET_NO_NEW_PRIVS): %w", err)
+		return fmt.Errorf("prctl(PR_SET_NO_NEW_PRIVS): %w", err)
 	}
+	data, rights := fmt.Appendf(nil, `{"Pid": %d}`, os.Getpid()), unix.UnixRights(0)
+	header := unix.Msghdr{Iov: &unix.Iovec{Base: &data[0], Len: uint64(len(data))}, Iovlen: 1, Control: &rights[0], Controllen: uint64(len(rights))}
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	var blocked, previous unix.Sigset_t
+	blocked.Val[0] = math.MaxUint64
+	if err := unix.PthreadSigmask(unix.SIG_SETMASK, &blocked, &previous); err != nil {
+		return os.NewSyscallError("sigprocmask", err)
+	}
+	errno := installAndSend(&program, caller.Fd(), &header, (*int32)(unsafe.Pointer(&rights[unix.CmsgLen(0)])))
+	_ = unix.PthreadSigmask(unix.SIG_SETMASK, &previous, nil)
+	switch errno {
+	case 0:
+		return nil
+	case unix.EINVAL, unix.ENOSYS:
+		return fmt.Errorf("seccomp: %w; Linux 5.19 or later with CONFIG_SECCOMP_FILTER is required", errno)
+	case unix.EBUSY:
+		return fmt.Errorf("seccomp: %w; another supervisor, such as a container runtime, already intercepts this process", errno)
+	}
+	return fmt.Errorf("seccomp: %w; a security policy, such as a container's, may forbid it", errno)
+}
+
+// installAndSend installs a filter, stores its listener in a prepared message, and sends that. Until
+// the caller has the listener, an intercepted call would wait forever, and the runtime makes such
+// calls when it collects garbage, wakes the poller or starts a thread. It does not get to run
+// here: signals are blocked, and nothing between the two calls checks the stack.
+//
+//go:norace
+func installAndSend(program *unix.SockFprog, socket uintptr, header *unix.Msghdr, listener *int32) syscall.Errno {
 	// With WAIT_KILLABLE_RECV, only a fatal signal interrupts a call that the caller has received.
 	// Otherwise Go's preemption signals could restart a call again and again.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	fd, _, errno := unix.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
-	switch errno {
-	case 0:
-		return int(fd), nil
-	case unix.EINVAL, unix.ENOSYS:
-		return -1, fmt.Errorf("seccomp: %w; Linux 5.19 or later with CONFIG_SECCOMP_FILTER is required", errno)
-	case unix.EBUSY:
-		return -1, fmt.Errorf("seccomp: %w; another supervisor, such as a container runtime, already intercepts this process", errno)
+	fd, _, errno := syscall.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(program)))
+	if errno != 0 {
+		return errno
 	}
-	return -1, fmt.Errorf("seccomp: %w; a security policy, such as a container's, may forbid it", errno)
+	*listener = int32(fd)
+	if _, _, errno = syscall.RawSyscall(unix.SYS_SENDMSG, socket, uintptr(unsafe.Pointer(header)), unix.MSG_NOSIGNAL); errno != 0 {
+		syscall.RawSyscall(unix.SYS_EXIT_GROUP, 1, 0, 0) // The caller is gone.
+	}
+	syscall.RawSyscall(unix.SYS_CLOSE, fd, 0, 0)
+	return 0
 }

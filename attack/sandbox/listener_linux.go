@@ -24,8 +24,8 @@ type notification struct {
 // response is struct seccomp_notif_resp.
 type response struct {
 	id    uint64
-	_     int64 // return value
-	_     int32 // error
+	value int64
+	errno int32 // negative
 	flags uint32
 }
 
@@ -83,10 +83,17 @@ func (l *listener) serveCall() error {
 	call := &Call{Thread: int(n.thread), Number: int(n.number), Args: n.args, waiting: func() bool {
 		return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&n.id)) == nil
 	}}
-	if l.handler.Handle(call) == Block {
+	reply := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	send := func() error { return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply)) }
+	switch l.handler.Handle(call) {
+	case Block:
 		return nil
+	case ContinueWithoutVDSO:
+		return hideVDSO(call, send)
+	case answer:
+		reply = response{id: n.id, value: call.value, errno: -int32(call.errno)}
 	}
-	return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}))
+	return send()
 }
 
 func (l *listener) ioctl(request uintptr, arg unsafe.Pointer) error {

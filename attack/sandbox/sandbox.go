@@ -35,53 +35,6 @@ type Config struct {
 	Hold *os.File
 }
 
-// Handler chooses system calls and decides about them. Its methods are never called concurrently
-// for one Process.
-type Handler interface {
-	// Rules returns the calls to intercept. The first rule that matches a call applies.
-	Rules() []Rule
-	// Handle is called while the calling thread waits. Other threads of the program keep running
-	// until they make an intercepted call, so Handle should return quickly.
-	Handle(*Call) Action
-	// Exited is called once, after the program and all its descendants have ended.
-	Exited()
-}
-
-// Rule selects a system call.
-type Rule struct {
-	// Number is the call's number on this architecture, such as unix.SYS_FSYNC.
-	Number int
-	// If Flags is not 0, the rule only matches if argument Arg (from 0) has one of these bits.
-	Arg   int
-	Flags uint32
-	// If Reject is not 0, the call fails with this error, and the Handler does not see it.
-	Reject syscall.Errno
-}
-
-// Action is a Handler's decision about a call.
-type Action int
-
-const (
-	// Continue lets the kernel execute the call.
-	Continue Action = iota
-	// Block never executes the call: its thread waits until the program is killed.
-	Block
-)
-
-// Call is a system call that has not been executed yet. It is valid until Handle returns.
-type Call struct {
-	// Thread is the ID of the calling thread, under which /proc has its files and its memory.
-	Thread int
-	Number int
-	Args   [6]uint64
-
-	waiting func() bool
-}
-
-// Waiting reports whether the thread still waits for the decision. If it does not, it was killed,
-// the call is never executed, and whatever was read about the thread from /proc is unreliable.
-func (c *Call) Waiting() bool { return c.waiting() }
-
 // Process is a running program.
 type Process struct {
 	// Program is the program's main process, for its ID and for signals. When it ends, all its

@@ -15,20 +15,23 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
+// statFields returns the fields of a stat file in /proc that follow the name, so the third field
+// of proc_pid_stat(5) comes first. It returns none if the process or thread no longer exists.
+func statFields(path string) [][]byte {
+	text, _ := os.ReadFile(path)
+	// The format is "pid (name) state parent ...", and the name may contain any character.
+	return bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
+}
+
 // readStat returns the state and the parent from a stat file in /proc. The state is 0 if the
 // process or thread no longer exists.
 func readStat(path string) (state byte, parent int) {
-	text, err := os.ReadFile(path)
-	if err != nil {
+	fields := statFields(path)
+	if len(fields) < 2 {
 		return 0, 0
 	}
-	// The format is "pid (name) state parent ...", and the name may contain any character.
-	fields := bytes.SplitN(text[bytes.LastIndexByte(text, ')')+1:], []byte(" "), 4)
-	if len(fields) < 4 || len(fields[1]) != 1 {
-		return 0, 0
-	}
-	parent, _ = strconv.Atoi(string(fields[2]))
-	return fields[1][0], parent
+	parent, _ = strconv.Atoi(string(fields[1]))
+	return fields[0][0], parent
 }
 
 func parentOf(pid int) int {
