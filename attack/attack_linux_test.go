@@ -2,6 +2,7 @@ package attack_test
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,12 @@ func TestMain(m *testing.M) {
 func serve(address string, sync bool) error {
 	file, err := os.OpenFile("sets", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
+		return err
+	}
+	// A power loss may have torn the last line.
+	data, err := os.ReadFile("sets")
+	data, _, _ = bytes.Cut(data, []byte{0})
+	if err := errors.Join(err, file.Truncate(int64(bytes.LastIndexByte(data, '\n')+1)), file.Sync()); err != nil {
 		return err
 	}
 	l, err := net.Listen("tcp", address)

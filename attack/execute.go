@@ -76,8 +76,10 @@ func (t *Test) checkFaults(network cluster.Network) error {
 	for _, f := range t.Faults {
 		var err error
 		switch {
-		case f.Kind == nemesis.PowerLoss:
+		case f.Kind.CutsPower():
 			err = cluster.CheckPower()
+		case f.Kind == nemesis.Clock:
+			err = cluster.CheckClocks()
 		case (f.Kind == nemesis.Partition || f.Kind == nemesis.Delay) && t.Nodes > 1:
 			err = cluster.CheckLinks(network)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/cluster"
 	"github.com/holdfastdb/holdfast/attack/course"
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
@@ -26,7 +27,7 @@ var exitHints = map[string]string{
 	"exit status 127": "commands run in the node's data directory, so put the program on PATH, or name it as {here}/PROGRAM",
 }
 
-// system is the cluster that a Test describes. It implements engine.System.
+// system is the cluster that a Test describes. It implements engine.Servers.
 type system struct {
 	*cluster.Cluster
 	test *Test
@@ -40,8 +41,13 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	if err := os.Mkdir(nodes, 0o755); err != nil {
 		return nil, err
 	}
+	ports, err := cluster.ParsePortRange(t.PortRange)
+	if err != nil {
+		return nil, err
+	}
 	c, err := cluster.New(cluster.Config{
-		Dir: nodes, Nodes: t.Nodes, Ports: t.Ports, Network: network, TrackSyncs: t.losesPower(), WorkDir: t.Here, Course: events,
+		Dir: nodes, Nodes: t.Nodes, Ports: t.Ports, PortRange: ports, Network: network, WorkDir: t.Here, Course: events,
+		Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock),
 		Program: func(id uint64, layout []cluster.Layout) (cluster.Program, error) {
 			return t.program(t.scope(layout, t.Nodes == 1), int(id))
 		},
@@ -56,8 +62,23 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	return s, nil
 }
 
+var _ engine.Servers = (*system)(nil)
+
+func (t *Test) lists(kind nemesis.Kind) bool {
+	return slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Kind == kind })
+}
+
 func (t *Test) losesPower() bool {
-	return slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Kind == nemesis.PowerLoss })
+	return slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Kind.CutsPower() })
+}
+
+// diskOptions returns how the files of the nodes are followed, or nil if they are not. On a machine
+// that cannot follow them, kills come at random times.
+func (t *Test) diskOptions() *disk.Options {
+	if !t.losesPower() && (!t.lists(nemesis.Kill) || cluster.CheckPower() != nil) {
+		return nil
+	}
+	return &disk.Options{Filesystem: disk.Filesystem(t.Filesystem), Seed: t.Seed, PointsOnly: !t.losesPower()}
 }
 
 // scope returns the values of the placeholders. If direct is set, all addresses bypass the proxies.
@@ -138,7 +159,7 @@ func (s *system) setUp(ctx context.Context, command string, log func(string)) er
 }
 
 func (s *system) Target() nemesis.Target {
-	target := nemesis.Target{Nodes: s.Cluster, Network: s.Net(), Power: s.Cluster, Disks: s.Cluster}
+	target := nemesis.Target{Nodes: s.Cluster, Network: s.Net(), Power: s.Cluster, Disks: s.Cluster, Crashes: s.Cluster, DiskErrors: s.Cluster, Clocks: s.Cluster}
 	if s.test.Leader != "" {
 		target.Leader = s.leader
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/cluster"
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
@@ -47,6 +48,11 @@ type Test struct {
 	// Network says how the nodes are connected. The default is namespaces, or proxies if the
 	// machine has no namespaces and the test is written for proxies too.
 	Network cluster.Network `yaml:"network"`
+	// PortRange has the numbers from which the ports are chosen. The default is "20000-31999".
+	PortRange string `yaml:"port-range"`
+	// Filesystem says which changes of directories a power loss may undo: "ext4", which is the
+	// default, or "posix".
+	Filesystem string `yaml:"filesystem"`
 
 	// Client connects the clients.
 	Client   driver.Driver    `yaml:"client"`
@@ -61,6 +67,8 @@ type Test struct {
 	Timeout time.Duration `yaml:"timeout"`
 
 	Faults []Fault `yaml:"faults"`
+	// Serial injects one fault at a time. By default, faults of different parts overlap.
+	Serial bool `yaml:"serial"`
 	// For is how long the workload runs. The default is 30 s.
 	For time.Duration `yaml:"for"`
 	// Quiet is the mean time between two faults.
@@ -104,6 +112,8 @@ func (t Test) withDefaults() Test {
 	t.For = cmp.Or(t.For, 30*time.Second)
 	t.Ready = cmp.Or(t.Ready, time.Minute)
 	t.Seed = cmp.Or(t.Seed, 1+rand.Uint64N(999_999))
+	t.PortRange = cmp.Or(t.PortRange, cluster.DefaultPorts.String())
+	t.Filesystem = cmp.Or(t.Filesystem, string(disk.Ext4))
 	t.Dir = cmp.Or(t.Dir, "runs")
 	return t
 }
@@ -111,6 +121,6 @@ func (t Test) withDefaults() Test {
 func (t *Test) plan() nemesis.Plan {
 	return nemesis.Plan{
 		Faults: t.Faults, Nodes: t.Nodes, Tolerates: *t.Tolerates, For: t.For, Quiet: t.Quiet,
-		HasLeader: t.Leader != "", Seed: t.Seed,
+		HasLeader: t.Leader != "", Seed: t.Seed, Overlap: !t.Serial, Series: true,
 	}
 }

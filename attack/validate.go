@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/cluster"
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/exec"
 	"github.com/holdfastdb/holdfast/attack/engine"
@@ -61,7 +62,8 @@ func (e *InvalidError) Unwrap() error { return e.Err }
 func (t Test) Validate() error {
 	t = t.withDefaults()
 	for _, check := range []func() error{
-		t.validateSizes, t.validateCluster, t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.plan().Validate,
+		t.validateSizes, t.validateCluster, t.validatePortRange, t.validateFilesystem,
+		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.plan().Validate,
 	} {
 		if err := check(); err != nil {
 			return t.source.locate(err)
@@ -118,6 +120,25 @@ func (t *Test) validateCluster() error {
 		return driver.Within(suggest.Unknown("network", string(t.Network), networks), "network")
 	case t.Network == cluster.Proxy && !t.suitsProxies():
 		return driver.Within(errors.New(proxyAdvice(t.Ports[0])), "network")
+	}
+	return nil
+}
+
+func (t *Test) validatePortRange() error {
+	ports, err := cluster.ParsePortRange(t.PortRange)
+	needed := t.Nodes * len(t.Ports)
+	if t.Network == cluster.Proxy {
+		needed *= 2
+	}
+	if err == nil && ports.Len() < needed {
+		err = fmt.Errorf("the nodes need %d ports, but %v has only %d", needed, ports, ports.Len())
+	}
+	return driver.Within(err, "port-range")
+}
+
+func (t *Test) validateFilesystem() error {
+	if models := []string{string(disk.Ext4), string(disk.POSIX)}; !slices.Contains(models, t.Filesystem) {
+		return driver.Within(suggest.Unknown("filesystem", t.Filesystem, models), "filesystem")
 	}
 	return nil
 }

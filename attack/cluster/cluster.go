@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
@@ -36,9 +37,10 @@ type Cluster struct {
 	closeOnce sync.Once
 	closeErr  error
 
-	// mu guards exits, and the fields of the nodes that say so.
-	mu    sync.Mutex
-	exits []process.Exit
+	// mu guards exits and crashes, and the fields of the nodes that say so.
+	mu      sync.Mutex
+	exits   []process.Exit
+	crashes []Crash
 }
 
 // node is one member of a Cluster.
@@ -46,26 +48,29 @@ type node struct {
 	Layout
 	program Program
 	log     *logFile
-	// disk is nil unless syncs are tracked.
-	disk *disk.Disk
+	// disk and clock are nil unless the configuration asks for them.
+	disk  *disk.Disk
+	clock *clock.Clock
 
 	// acting is held during each operation on the node.
 	acting sync.Mutex
 	starts int
+	copies copies
 	// reserved listens at the node's own addresses while the node is down, if the network is Proxy.
 	reserved []net.Listener
 
 	// starting is held from before the processes start until life is set.
 	starting sync.RWMutex
-	// life, which is nil while the node is down, and damaged are guarded by Cluster.mu.
-	life    *life
-	damaged bool
+	// The rest is guarded by Cluster.mu. life is nil while the node is down. wiped is set until the
+	// node serves, corrupted until the next wipe, and diskFailed until the next power loss.
+	life                         *life
+	wiped, corrupted, diskFailed bool
 }
 
 // New creates the directories of the nodes and reserves their ports. It starts no node. An error
 // from Config.Program is returned as it is.
 func New(cfg Config) (*Cluster, error) {
-	cfg.Network = cmp.Or(cfg.Network, Namespaces)
+	cfg.Network, cfg.PortRange = cmp.Or(cfg.Network, Namespaces), cmp.Or(cfg.PortRange, DefaultPorts)
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
@@ -101,7 +106,7 @@ func (cfg *Config) check() error {
 	case len(slices.Compact(slices.Sorted(slices.Values(cfg.Ports)))) < len(cfg.Ports):
 		return fmt.Errorf("the names of the ports must differ: %q", cfg.Ports)
 	}
-	if err := Check(cfg.Network); err != nil || !cfg.TrackSyncs {
+	if err := Check(cfg.Network); err != nil || cfg.Disk == nil && !cfg.Clocks {
 		return err
 	}
 	return CheckPower()
@@ -118,7 +123,7 @@ func (c *Cluster) build() (err error) {
 		if err := os.Mkdir(n.Dir, dataMode); err != nil {
 			return err
 		}
-		c.nodes, dirs = append(c.nodes, n), append(dirs, n.Dir)
+		c.nodes, dirs = append(c.nodes, n), append(dirs, n.Dir, disk.Scratch(n.Dir), copiesOf(n.Dir))
 	}
 	if c.janitor, err = process.NewJanitor(dirs...); err != nil {
 		return err
@@ -152,8 +157,13 @@ func (c *Cluster) equip(n *node) (err error) {
 	if n.log, err = createLog(n.Dir+".log", maxLogBytes); err != nil {
 		return err
 	}
-	if c.cfg.TrackSyncs {
-		n.disk, err = disk.New(n.Dir)
+	if c.cfg.Clocks {
+		n.clock = new(clock.Clock)
+	}
+	if c.cfg.Disk != nil {
+		options := *c.cfg.Disk
+		options.Seed = options.Seed*maxNodes + n.ID
+		n.disk, err = disk.New(n.Dir, options)
 	}
 	return err
 }
@@ -224,8 +234,8 @@ func (c *Cluster) act(id uint64, doing string, operation func(*node) error) erro
 	return nil
 }
 
-// Close ends all processes and connections. It removes the data directories unless keepData is set,
-// and always keeps the logs. Further calls do nothing.
+// Close ends all processes and connections. It removes the data directories and their copies unless
+// keepData is set, and always keeps the logs. Further calls do nothing.
 func (c *Cluster) Close(keepData bool) error {
 	c.closeOnce.Do(func() {
 		c.interrupt()
@@ -238,7 +248,7 @@ func (c *Cluster) Close(keepData bool) error {
 		c.net.Close()
 		if !keepData {
 			for _, n := range c.nodes {
-				errs = append(errs, removeTree(n.Dir))
+				errs = append(errs, removeTree(n.Dir), removeTree(copiesOf(n.Dir)))
 			}
 		}
 		if c.janitor != nil {

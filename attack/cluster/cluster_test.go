@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/checker/events"
 )
@@ -171,7 +172,7 @@ func TestPowerLossTakesOnlyUnsyncedData(t *testing.T) {
 	skipWithout(t, CheckPower())
 	eachNetwork(t, func(t *testing.T, network Network) {
 		cfg := config(t.TempDir(), network, 2)
-		cfg.TrackSyncs = true
+		cfg.Disk = &disk.Options{}
 		r := launch(t, cfg)
 		for _, id := range r.Members() {
 			r.do(id, "sync durable")

@@ -1,6 +1,9 @@
 package cluster
 
-import "github.com/holdfastdb/holdfast/attack/course"
+import (
+	"github.com/holdfastdb/holdfast/attack/course"
+	"github.com/holdfastdb/holdfast/attack/disk"
+)
 
 // Network says how the nodes are connected.
 type Network string
@@ -22,8 +25,13 @@ type Config struct {
 	// Ports are the names of each node's TCP ports.
 	Ports   []string
 	Network Network
-	// TrackSyncs lets the nodes lose power. It slows down their writes.
-	TrackSyncs bool
+	// PortRange has the numbers from which the ports are chosen. The default is DefaultPorts.
+	PortRange PortRange
+	// Disk, if it is not nil, follows the files of each node, which slows down its writes. The
+	// nodes then crash at chosen points, and can lose power unless PointsOnly is set.
+	Disk *disk.Options
+	// Clocks gives each node a wall clock that can be shifted. Reading it becomes slower.
+	Clocks bool
 	// WorkDir is the working directory of the commands that belong to no node.
 	WorkDir string
 	// Program describes a node. New calls it once for each node, with the layout of all nodes.

@@ -45,7 +45,7 @@ func (c *Cluster) Corrupt(_ context.Context, id uint64, seed uint64) (damage str
 		if n.disk != nil {
 			n.disk.Forget(v.info)
 		}
-		c.markDamaged(n)
+		c.markDamaged(n, true)
 		n.log.note("%s", damage)
 		return nil
 	})

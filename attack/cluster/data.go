@@ -102,7 +102,7 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) (files int, err error) {
 		if err := os.Mkdir(n.Dir, dataMode); err != nil {
 			return err
 		}
-		c.markDamaged(n)
+		c.markDamaged(n, false)
 		n.log.note("wiped %d files", files)
 		return c.initialize(ctx, n)
 	})
@@ -125,10 +125,10 @@ func (n *node) dataFiles() (names []string) {
 	return names
 }
 
-func (c *Cluster) markDamaged(n *node) {
+func (c *Cluster) markDamaged(n *node, corrupted bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n.damaged = true
+	n.wiped, n.corrupted = !corrupted, corrupted
 }
 
 // removeTree removes a directory, even if it contains read-only directories.

@@ -7,8 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/attack/disk"
+	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // linkOutside gives a node links of all kinds to a file outside its directory, and returns a
@@ -25,7 +29,9 @@ func linkOutside(t *testing.T, dir string) func() {
 func TestWipeRestoresTheInitialState(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, network Network) {
 		cfg := config(t.TempDir(), network, 1)
-		cfg.TrackSyncs = CheckPower() == nil
+		if CheckPower() == nil {
+			cfg.Disk = &disk.Options{}
+		}
 		r := launch(t, cfg)
 		defer linkOutside(t, r.Layout()[0].Dir)()
 		r.do(1, "write old")
@@ -34,7 +40,7 @@ func TestWipeRestoresTheInitialState(t *testing.T) {
 		require.ErrorIs(t, err, errRunning)
 		require.NoError(t, r.Kill(t.Context(), 1))
 		require.Equal(t, 3, must(r.Wipe(t.Context(), 1))) // born, data and hard
-		if cfg.TrackSyncs {
+		if cfg.Disk != nil {
 			require.Zero(t, must(r.LosePower(t.Context(), 1))[0].LostBytes)
 		}
 		r.start(1)
@@ -43,7 +49,18 @@ func TestWipeRestoresTheInitialState(t *testing.T) {
 		// A member that has lost its data is right to refuse to run.
 		_, _ = r.try(1, "exit")
 		await(t, func() bool { return len(r.Exits()) == 1 })
-		require.True(t, r.Exits()[0].Damaged)
+		require.Equal(t, process.Damaged, r.Exits()[0].Excuse)
+
+		// Once it has served, the wipe is no excuse. An operation from before its start does not count.
+		began := time.Now()
+		r.start(1)
+		r.Served(1, began)
+		require.Empty(t, r.Serving())
+		r.Served(1, time.Now())
+		require.Equal(t, []uint64{1}, r.Serving())
+		_, _ = r.try(1, "exit")
+		await(t, func() bool { return len(r.Exits()) == 2 })
+		require.Empty(t, r.Exits()[1].Excuse)
 	})
 }
 
@@ -76,9 +93,10 @@ func TestCorruptDamagesOnlyTheUsedPartOfData(t *testing.T) {
 func TestDamageOutlastsPowerLossAndMarksExits(t *testing.T) {
 	skipWithout(t, CheckPower())
 	cfg := config(t.TempDir(), Proxy, 1)
-	cfg.TrackSyncs = true
+	cfg.Disk = &disk.Options{}
 	r := launch(t, cfg)
 	r.do(1, "sh rm born")
+	r.do(1, "sync x")
 	r.do(1, "write "+strings.Repeat("x", 1000))
 	_, err := r.Corrupt(t.Context(), 1, 1)
 	require.ErrorIs(t, err, errRunning)
@@ -92,5 +110,42 @@ func TestDamageOutlastsPowerLossAndMarksExits(t *testing.T) {
 	r.start(1)
 	_, _ = r.try(1, "exit")
 	await(t, func() bool { return len(r.Exits()) == 1 })
-	require.True(t, r.Exits()[0].Damaged)
+	require.Equal(t, process.Damaged, r.Exits()[0].Excuse)
+}
+
+func TestACopyKeepsTheStateOfEachCrash(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "node1")
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "sub"), 0o700))
+	write := func(name, text string) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	write("sub/same", "same")
+	write("sparse", "x")
+	require.NoError(t, os.Truncate(filepath.Join(dir, "sparse"), 2*maxCopyBytes))
+	var c copies
+	var paths []string
+	for i := range maxCopies + 1 {
+		write("log", strings.Repeat("x", i))
+		paths = append(paths, must(c.add(dir)))
+	}
+	write("sub/same", "changed")
+	require.NoDirExists(t, paths[0], "the oldest copy makes room")
+	for i, path := range paths[1:] {
+		require.Len(t, must(os.ReadFile(filepath.Join(path, "log"))), i+1)
+		require.Equal(t, "same", string(must(os.ReadFile(filepath.Join(path, "sub/same")))))
+		require.EqualValues(t, 2*maxCopyBytes, must(os.Stat(filepath.Join(path, "sparse"))).Size())
+	}
+}
+
+func TestPortsComeFromTheirRange(t *testing.T) {
+	for _, text := range []string{"", "5000", "80-90", "6000-5000", "5000-65536", "a-b"} {
+		_, err := ParsePortRange(text)
+		require.ErrorContains(t, err, "such as 20000-31999")
+	}
+	cfg := config(t.TempDir(), Proxy, 1)
+	cfg.PortRange = must(ParsePortRange("19000 - 19999"))
+	for _, address := range create(t, cfg).Layout()[0].Ports {
+		require.Regexp(t, `:19\d\d\d$`, address.Public)
+		require.Regexp(t, `:19\d\d\d$`, address.Listen)
+	}
 }

@@ -1,7 +1,8 @@
 // Package cluster runs the nodes of an attack, and the network between them.
 //
-// Node N keeps its data in the directory nodeN and its output in the file nodeN.log. Each of its
-// ports has a public address on the host's loopback, where a relay.Net listens for the whole run.
+// Node N keeps its data in the directory nodeN and its output in the file nodeN.log. The directory
+// nodeN.crashes has a copy of the data as each crash left it. Each of the node's ports has a public
+// address on the host's loopback, where a relay.Net listens for the whole run.
 //
 // With Namespaces, each start of a node creates a network namespace that has only loopback. The
 // node listens there at its public addresses, and the relay listens there at the public addresses

@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/internal/suggest"
@@ -31,7 +34,7 @@ func (c Capability) explain() error {
 
 // Doctor tries each feature that depends on the machine.
 func Doctor() []Capability {
-	return []Capability{processes(), namespaces(), proxyLinks(), powerLoss()}
+	return []Capability{processes(), namespaces(), proxyLinks(), powerLoss(), clocks()}
 }
 
 // Check returns nil if clusters with this kind of network can run on this machine. Otherwise the
@@ -57,6 +60,9 @@ func CheckLinks(network Network) error {
 
 // CheckPower returns nil if nodes can lose power on this machine.
 func CheckPower() error { return powerLoss().explain() }
+
+// CheckClocks returns nil if the clocks of nodes can be shifted on this machine.
+func CheckClocks() error { return clocks().explain() }
 
 func capability(name string, err error, fix string) Capability {
 	if err == nil {
@@ -107,4 +113,24 @@ func proxyLinks() Capability {
 func powerLoss() Capability {
 	const fix = "Use Linux 5.19 or later on amd64 or arm64 where seccomp filters are permitted, or replace power-loss with kill."
 	return capability("sync tracking (power-loss)", sandbox.Check(), fix)
+}
+
+// tryClock asks a program for the year on a clock that is decades behind.
+var tryClock = sync.OnceValue(func() error {
+	if err := sandbox.Check(); err != nil {
+		return err
+	}
+	var shifted clock.Clock
+	shifted.Shift(time.Until(time.Date(2002, time.July, 1, 0, 0, 0, 0, time.UTC)))
+	var year strings.Builder
+	err := process.Run(context.Background(), process.Command{Shell: "date +%Y", Clock: &shifted, Stdout: &year})
+	if err == nil && strings.TrimSpace(year.String()) != "2002" {
+		err = errors.New("programs keep reading the true time, probably because ptrace is forbidden")
+	}
+	return err
+})
+
+func clocks() Capability {
+	const fix = "Use a machine that permits sync tracking and ptrace (kernel.yama.ptrace_scope of 0 or 1), or remove clock from the test."
+	return capability("shifted clocks (clock)", tryClock(), fix)
 }

@@ -3,10 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
@@ -20,8 +21,12 @@ type life struct {
 	// the network is Proxy.
 	network *sandbox.Network
 	peers   []net.Listener
-	// doom names the fault that is killing the node. It is guarded by Cluster.mu.
-	doom string
+	began   time.Time
+	// reached is set once a connection to the node has succeeded.
+	reached atomic.Bool
+	// doom names the fault that is killing the node. It and serving are guarded by Cluster.mu.
+	doom    string
+	serving bool
 	// over is closed when the end has been recorded.
 	over chan struct{}
 }
@@ -50,9 +55,9 @@ func (c *Cluster) Start(ctx context.Context, id uint64) error {
 		if c.lifeOf(n) != nil {
 			return errors.New("it is already running")
 		}
-		l := &life{over: make(chan struct{})}
+		l := &life{began: time.Now(), over: make(chan struct{})}
 		cmd := c.command(n, n.program.Start...)
-		cmd.Disk = n.disk
+		cmd.Disk, cmd.Clock = n.disk, n.clock
 		n.starts++
 		if cmd.Isolation != nil {
 			// The IDs in the PID files of recent starts then belong to no process.
@@ -96,10 +101,54 @@ func (c *Cluster) watch(n *node, l *life) {
 	how := l.doom
 	if how == "" {
 		how = "it ended: " + l.group.Status()
-		c.exits = append(c.exits, process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, Damaged: n.damaged})
+		c.exits = append(c.exits, process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, At: time.Now(), Excuse: n.excuse()})
 	}
 	c.cfg.Course.Add(events.Event{Kind: events.Down, Node: int(n.ID), Name: how})
 	n.life = nil
+}
+
+// excuse returns the fault that may make a node exit now. It requires Cluster.mu.
+func (n *node) excuse() process.Excuse {
+	switch {
+	case n.diskFailed:
+		return process.DiskError
+	case n.wiped || n.corrupted && !n.life.serving:
+		return process.Damaged
+	case n.corrupted:
+		return process.LateDamage
+	}
+	return ""
+}
+
+// Served takes note that a client of a node has completed an operation that it began at a given
+// time. Some clients follow redirects, so that counts only if the node has accepted a connection.
+func (c *Cluster) Served(id uint64, began time.Time) {
+	n := c.nodes[id-1]
+	c.mu.Lock()
+	l := n.life
+	first := l != nil && !l.serving && l.reached.Load() && began.After(l.began)
+	if first {
+		l.serving, n.wiped = true, false
+	}
+	c.mu.Unlock()
+	if first && n.disk != nil {
+		n.disk.Serving()
+	}
+}
+
+// Serving returns the IDs of the nodes that have served since their last start.
+func (c *Cluster) Serving() []uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(c.Members(), func(id uint64) bool { return c.nodes[id-1].life == nil || !c.nodes[id-1].life.serving })
+}
+
+// ShiftClock sets the distance of a node's wall clock from the true time. It returns how often the
+// node has read a shifted clock so far.
+func (c *Cluster) ShiftClock(id uint64, offset time.Duration) (reads int64) {
+	clock := c.nodes[id-1].clock
+	clock.Shift(offset)
+	return clock.Reads()
 }
 
 // condemn announces that a node is about to be killed, and returns its life, or nil if it is down.
@@ -110,11 +159,6 @@ func (c *Cluster) condemn(n *node, doom string) *life {
 		n.life.doom = doom
 	}
 	return n.life
-}
-
-// Kill ends all processes of a node with SIGKILL, and returns when they are gone.
-func (c *Cluster) Kill(_ context.Context, id uint64) error {
-	return c.act(id, "killing", func(n *node) error { return c.kill(n, "SIGKILL") })
 }
 
 func (c *Cluster) kill(n *node, doom string) error {
@@ -157,50 +201,4 @@ func (c *Cluster) signal(ctx context.Context, n *node, kind events.Kind, send fu
 		c.cfg.Course.Add(events.Event{Kind: kind, Node: int(n.ID)})
 	}
 	return err
-}
-
-// LosePower kills those of the nodes that run, all at once, and rolls the files of all of them back
-// to their last sync. Even with an error, the result lists the nodes that were killed.
-func (c *Cluster) LosePower(ctx context.Context, ids ...uint64) ([]process.PowerLoss, error) {
-	if !c.cfg.TrackSyncs {
-		return nil, errors.New("nodes cannot lose power, because the cluster does not track their syncs")
-	}
-	ids = slices.Compact(slices.Sorted(slices.Values(ids))) // The order prevents deadlocks.
-	for _, id := range ids {
-		n, err := c.node(id)
-		if err != nil {
-			return nil, err
-		}
-		n.acting.Lock()
-		defer n.acting.Unlock()
-	}
-	if c.closing.Err() != nil {
-		return nil, errClosed
-	}
-	powered := make([]process.Powered, len(ids))
-	var lives []*life
-	for i, id := range ids {
-		n := c.nodes[id-1]
-		powered[i] = process.Powered{ID: id, Disk: n.disk}
-		if l := c.condemn(n, "power loss"); l != nil {
-			powered[i].Group, lives = l.group, append(lives, l)
-		}
-	}
-	losses, err := process.LosePower(ctx, powered...)
-	for _, l := range lives {
-		<-l.over
-	}
-	for _, loss := range losses {
-		n := c.nodes[loss.Node-1]
-		_ = c.reclaimPorts(n) // The next start tries again, and reports a failure.
-		n.log.note("%s", describeLoss(loss))
-	}
-	return losses, err
-}
-
-func describeLoss(loss process.PowerLoss) string {
-	if loss.LostBytes == 0 {
-		return "power loss; all data had been synced"
-	}
-	return fmt.Sprintf("power loss; %d unsynced bytes were rolled back in %q", loss.LostBytes, loss.LostFiles)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"syscall"
@@ -12,24 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
-
-// The ports of nodes are below those that systems assign to outgoing connections, so that no such
-// connection takes the port of a node that is down.
-const (
-	firstPort = 20000
-	lastPort  = 32000
-)
-
-// reservePort listens at a free port on loopback.
-func reservePort() (net.Listener, error) {
-	for range 1000 {
-		l, err := net.Listen("tcp4", fmt.Sprint("127.0.0.1:", firstPort+rand.IntN(lastPort-firstPort)))
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			return l, err
-		}
-	}
-	return nil, fmt.Errorf("found no free port between %d and %d", firstPort, lastPort)
-}
 
 func closeAll(listeners []net.Listener) {
 	for _, l := range listeners {
@@ -40,13 +21,13 @@ func closeAll(listeners []net.Listener) {
 // openPorts chooses the addresses of a node, and lets the relay serve the public ones.
 func (c *Cluster) openPorts(n *node) error {
 	for _, name := range c.cfg.Ports {
-		public, err := reservePort()
+		public, err := c.cfg.PortRange.reserve()
 		if err != nil {
 			return err
 		}
 		address := Address{Listen: public.Addr().String(), Public: public.Addr().String()}
 		if c.cfg.Network == Proxy {
-			own, err := reservePort()
+			own, err := c.cfg.PortRange.reserve()
 			if err != nil {
 				return errors.Join(err, public.Close())
 			}
@@ -112,16 +93,20 @@ func (c *Cluster) connectPeers(n *node, l *life, network *sandbox.Network) error
 
 // dialer connects to a port of a node, bypassing the relay.
 func (c *Cluster) dialer(n *node, address Address) relay.Dialer {
-	return func(ctx context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (conn net.Conn, err error) {
 		l := c.lifeOf(n)
 		switch {
 		case l == nil:
 			return nil, fmt.Errorf("%w: %w", syscall.ECONNREFUSED, ErrDown)
 		case l.network != nil:
-			return l.network.Dial(ctx, address.Listen)
+			conn, err = l.network.Dial(ctx, address.Listen)
+		default:
+			conn, err = new(net.Dialer).DialContext(ctx, "tcp4", address.Listen)
 		}
-		var d net.Dialer
-		return d.DialContext(ctx, "tcp4", address.Listen)
+		if err == nil {
+			l.reached.Store(true)
+		}
+		return conn, err
 	}
 }
 

@@ -1,4 +1,4 @@
 package disk
 
-// legacyCalls is empty, since arm64 has neither open nor creat.
+// legacyCalls is empty, since arm64 only has the calls that end in "at".
 var legacyCalls []call

@@ -4,9 +4,13 @@ package disk
 
 import (
 	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"unsafe"
@@ -16,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfastdb/holdfast/attack/sandbox"
+	"github.com/holdfastdb/holdfast/internal/crash"
 )
 
 func TestMain(m *testing.M) {
@@ -65,6 +70,47 @@ var programs = map[string]func(){
 		copy(m, "lost")
 	},
 	"no msync": func() { m := mapped(synced("f", "kept")); copy(m, "lost"); must(unix.Msync(m, unix.MS_ASYNC)) },
+	"mprotect": func() {
+		m := check(unix.Mmap(synced("f", "kept"), 0, 4, unix.PROT_READ, unix.MAP_SHARED))
+		must(unix.Mprotect(m, unix.PROT_READ|unix.PROT_WRITE))
+		copy(m, "lost")
+	},
+	"large mapping": func() {
+		fd := open("f", 0)
+		must(unix.Ftruncate(fd, largeMapping))
+		m := check(unix.Mmap(fd, 0, largeMapping, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+		copy(m, "kept")
+		must(unix.Msync(m, unix.MS_SYNC))
+		copy(m[4:], "lost")
+		copy(m[largeMapping-blockSize:], "kept")
+		must(unix.Msync(m[largeMapping-blockSize:], unix.MS_SYNC))
+	},
+	"sync error": func() {
+		fd := open("f", 0)
+		write(fd, "lost.lost")
+		expect(unix.Fsync(fd), unix.EIO)
+		check(unix.Pwrite(fd, []byte("kept"), 5))
+		must(unix.Fsync(fd))
+	},
+	"full": func() {
+		fd := open("f", unix.O_APPEND)
+		check(unix.Writev(fd, vectors))
+		_, err := unix.Write(fd, []byte("more"))
+		expect(err, unix.ENOSPC)
+		expect(unix.Mkdir("d", 0o755), unix.ENOSPC)
+		expect(unix.Fallocate(fd, 0, 0, 1<<20), unix.ENOSPC)
+		check(unix.Pwrite(open("f", 0), []byte("O"), 0))
+	},
+	"outside": func() {
+		must(unix.Fsync(synced("../elsewhere", "data")))
+		synced("log-17", "data")
+		check(unix.Write(check(unix.Eventfd(0, 0)), []byte("12345678")))
+	},
+	"names": func() {
+		for _, change := range nameChanges {
+			_ = change() // Some of them fail.
+		}
+	},
 	"asynchronous": func() {
 		var params [120]byte
 		_, _, ring := unix.Syscall(unix.SYS_IO_URING_SETUP, 1, uintptr(unsafe.Pointer(&params)), 0)
@@ -78,6 +124,14 @@ func must(err error) {
 		panic(err)
 	}
 }
+
+func expect(err, want error) {
+	if err != want {
+		panic(fmt.Sprintf("got %v, want %v", err, want))
+	}
+}
+
+const largeMapping = 4 << 30
 
 func check[T any](v T, err error) T { must(err); return v }
 
@@ -135,6 +189,14 @@ var fileCases = map[string]struct {
 		write(open(name, unix.O_DSYNC), "D")
 		write(fd, "lost")
 	}},
+	"O_DSYNC elsewhere": {"durable" + strings.Repeat("\x00", blockSize-7) + "+", func(fd int, name string) {
+		write(fd, "lost")
+		check(unix.Pwrite(open(name, unix.O_DSYNC), []byte("+"), blockSize))
+	}},
+	"O_EXCL": {"durable", func(_ int, name string) {
+		_, err := unix.Open(name, unix.O_RDWR|unix.O_CREAT|unix.O_EXCL|unix.O_TRUNC, 0o644)
+		expect(err, unix.EEXIST)
+	}},
 	"RWF_DSYNC": {"XYZable", func(fd int, _ string) {
 		write(fd, "")
 		check(unix.Pwritev2(fd, vectors, 0, unix.RWF_DSYNC))
@@ -189,7 +251,7 @@ func newDisk(t *testing.T) *Disk {
 	}
 	link := filepath.Join(t.TempDir(), "link")
 	require.NoError(t, os.Symlink(t.TempDir(), link))
-	d, err := New(filepath.Join(link, "data"))
+	d, err := New(filepath.Join(link, "data"), Options{})
 	require.NoError(t, err)
 	t.Cleanup(d.Close)
 	require.NoError(t, os.Mkdir(d.dir, 0o755))
@@ -210,10 +272,12 @@ func run(t *testing.T, d *Disk, name string) {
 	require.Zero(t, status)
 }
 
+// powerLoss takes all unsynced data, and leaves the names.
 func powerLoss(t *testing.T, d *Disk) Loss {
 	t.Helper()
-	loss, err := d.PowerLoss()
+	loss, err := d.lose(crash.Style{}, crash.Style{Keep: 1})
 	require.NoError(t, err)
+	loss.Undone = nil
 	return loss
 }
 
@@ -237,7 +301,7 @@ func TestFilesReturnToTheirLastSync(t *testing.T) {
 
 // ROLLBACK-1, ROLLBACK-2: syncs that name no file, and mappings.
 func TestSyncsOfSeveralFiles(t *testing.T) {
-	for _, name := range []string{"sync all", "syncfs", "msync", "map fsync", "no msync"} {
+	for _, name := range []string{"sync all", "syncfs", "msync", "map fsync", "no msync", "mprotect"} {
 		t.Run(name, func(t *testing.T) {
 			if strings.HasPrefix(name, "sync") && os.Getenv("HOLDFAST_LONG") == "" {
 				t.Skip("it flushes the whole machine's dirty data: set HOLDFAST_LONG")
@@ -281,13 +345,13 @@ func (w blockWatcher) Handle(c *sandbox.Call) sandbox.Action {
 
 func TestStalledSyncNeitherReturnsNorSyncs(t *testing.T) {
 	d := newDisk(t)
-	d.Stall()
+	d.points.stalled = true
 	w := blockWatcher{d, make(chan struct{}, 100)}
 	p := start(t, d.dir, w, "stalled")
 	<-w.blocked
 	require.NoError(t, p.Program.Kill())
 	check(p.Wait())
-	require.Equal(t, Loss{Writes: 1, Bytes: 8, Files: []string{"f"}}, powerLoss(t, d))
+	require.Equal(t, Loss{Writes: 2, Bytes: 8, Files: []string{"f"}}, powerLoss(t, d))
 	require.NoFileExists(t, filepath.Join(d.dir, "after"))
 	run(t, d, "stalled")
 	require.Zero(t, powerLoss(t, d).Bytes, "the power loss has ended the stall")
@@ -308,4 +372,130 @@ func TestAsynchronousInterfacesAreRejected(t *testing.T) {
 	d := newDisk(t)
 	run(t, d, "asynchronous")
 	require.Equal(t, "true true", read(t, d, "f"))
+}
+
+// ROLLBACK-1, ROLLBACK-2: a sparse file costs only its data, and msync covers only its range.
+func TestLargeMappingsAreFollowed(t *testing.T) {
+	d := newDisk(t)
+	run(t, d, "large mapping")
+	require.LessOrEqual(t, d.files.memory, int64(2*blockSize))
+	require.EqualValues(t, 4, powerLoss(t, d).Bytes)
+	require.Empty(t, d.Usage().Unfollowed)
+	f := check(os.Open(filepath.Join(d.dir, "f")))
+	defer f.Close()
+	for _, at := range []int64{0, largeMapping - blockSize} {
+		got := make([]byte, 8)
+		check(f.ReadAt(got, at))
+		require.Equal(t, "kept\x00\x00\x00\x00", string(got))
+	}
+}
+
+// ROLLBACK-8.
+func TestAFileBeyondTheLimitsIsNamed(t *testing.T) {
+	d := newDisk(t)
+	d.files.memory = maxMemory
+	run(t, d, "no msync")
+	require.Equal(t, map[string]string{"f": errTooMuch.Error()}, d.Usage().Unfollowed)
+}
+
+// ROLLBACK-9.
+func TestAFailedSyncDropsItsData(t *testing.T) {
+	d := newDisk(t)
+	d.Break(OneSyncFails)
+	run(t, d, "sync error")
+	require.Equal(t, 1, d.Repair())
+	require.Equal(t, "lost.kept", read(t, d, "f"))
+	_, err := d.lose(crash.Style{Keep: 1}, crash.Style{})
+	require.NoError(t, err)
+	require.Equal(t, "\x00\x00\x00\x00\x00kept", read(t, d, "f"))
+}
+
+func TestAFullDiskCutsAWriteShort(t *testing.T) {
+	d := newDisk(t)
+	must(os.WriteFile(filepath.Join(d.dir, "f"), []byte("old"), 0o644))
+	d.Break(Full)
+	run(t, d, "full")
+	require.Equal(t, 4, d.Repair())
+	require.Contains(t, []string{"OldX", "OldXY"}, read(t, d, "f"))
+	powerLoss(t, d)
+	require.Equal(t, "old", read(t, d, "f"))
+}
+
+func TestUsageCountsFilesInsideAndOutside(t *testing.T) {
+	d := newDisk(t)
+	run(t, d, "outside")
+	require.Equal(t, []FileUsage{
+		{Name: "log-#", Writes: 1, Syncs: 1}, {Name: filepath.Join(d.dir, "../elsewhere"), Outside: true, Writes: 1, Syncs: 2},
+	}, d.Usage().Files)
+}
+
+// nameChanges start with the files a and b, and the directory d with the file c.
+var nameChanges = []func() error{
+	func() error { return os.Rename("a", "b") },
+	func() error { return os.Link("b", "a") },
+	func() error { return os.Mkdir("e", 0o755) },
+	func() error { return os.Rename("d/c", "e/c") },
+	func() error { return unix.Rename("d", "e") }, // e is not empty.
+	func() error { return os.Symlink("a", "d/s") },
+	func() error { return unix.Renameat2(unix.AT_FDCWD, "a", unix.AT_FDCWD, "e/c", unix.RENAME_EXCHANGE) },
+	func() error { return os.Rename("e", "f") },
+	func() error { return os.Remove("d/s") },
+	func() error { return os.Remove("d") },
+	func() error { return os.WriteFile("d", nil, 0o644) },
+	func() error { return os.Remove("f/c") },
+}
+
+// listing describes the names and contents below a directory.
+func listing(dir string) string {
+	var b strings.Builder
+	must(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var text []byte
+		if entry.Type().IsRegular() {
+			text = check(os.ReadFile(path))
+		}
+		fmt.Fprintf(&b, "%s %c %s; ", strings.TrimPrefix(path, dir), entry.Type().String()[0], text)
+		return err
+	}))
+	return b.String()
+}
+
+// ROLLBACK-2: with Ext4, a power loss leaves the state after some number of the changes. With POSIX
+// it leaves others too, but never loses a file that no change has taken its last name from.
+func TestChangesOfNamesAreUndone(t *testing.T) {
+	fill := func(dir string) {
+		must(os.Mkdir(filepath.Join(dir, "d"), 0o755))
+		for _, name := range []string{"a", "b", "d/c"} {
+			must(os.WriteFile(filepath.Join(dir, name), []byte("was "+name), 0o644))
+		}
+	}
+	t.Chdir(t.TempDir())
+	fill(".")
+	states := []string{listing(check(os.Getwd()))}
+	for _, change := range nameChanges {
+		_ = change()
+		states = append(states, listing(check(os.Getwd())))
+	}
+	seen := map[bool]map[string]bool{false: {}, true: {}}
+	for seed := range uint64(60) {
+		d, style := newDisk(t), nameStyles[min(2, seed/2)]
+		d.random, d.names.posix = rand.New(rand.NewPCG(seed, 0)), seed%2 == 1
+		fill(d.dir)
+		run(t, d, "names")
+		_, err := d.lose(crash.Style{}, style)
+		require.NoError(t, err)
+		require.NoDirExists(t, Scratch(d.dir))
+		got := listing(d.dir)
+		seen[d.names.posix][got] = true
+		switch {
+		case !style.Partial:
+			require.Equal(t, states[int(style.Keep)*len(nameChanges)], got)
+		case !d.names.posix:
+			require.Contains(t, states, got)
+		default:
+			require.Contains(t, got, "was a")
+			require.Contains(t, got, "was d/c")
+		}
+	}
+	require.Greater(t, len(seen[false]), len(nameChanges)/2)
+	require.NotSubset(t, states, slices.Collect(maps.Keys(seen[true])))
 }

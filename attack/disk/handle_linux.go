@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -16,10 +17,9 @@ import (
 )
 
 // Rules implements sandbox.Handler.
-func (d *Disk) Rules() []sandbox.Rule {
-	rules := []sandbox.Rule{ // ROLLBACK-7
-		{Number: unix.SYS_IO_URING_SETUP, Reject: unix.ENOSYS},
-		{Number: unix.SYS_IO_SETUP, Reject: unix.ENOSYS},
+func (d *Disk) Rules() (rules []sandbox.Rule) {
+	if !d.options.PointsOnly { // ROLLBACK-7
+		rules = []sandbox.Rule{{Number: unix.SYS_IO_URING_SETUP, Reject: unix.ENOSYS}, {Number: unix.SYS_IO_SETUP, Reject: unix.ENOSYS}}
 	}
 	for _, c := range calls {
 		rules = append(rules, sandbox.Rule{Number: c.number, Arg: c.arg, Flags: c.flags})
@@ -31,6 +31,7 @@ func (d *Disk) Rules() []sandbox.Rule {
 func (d *Disk) Handle(c *sandbox.Call) sandbox.Action {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.points.running = true
 	d.finishSynchronousWrite(c.Thread)
 	r := &request{disk: d, call: c}
 	for _, row := range calls {
@@ -49,6 +50,8 @@ func idOf(info fs.FileInfo) fileID {
 	return fileID{stat.Dev, stat.Ino}
 }
 
+func hasName(info fs.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Nlink > 0 }
+
 // request is one intercepted call. The Disk is locked while it exists.
 type request struct {
 	disk   *Disk
@@ -56,31 +59,33 @@ type request struct {
 	action sandbox.Action
 }
 
-// target is the regular file that a call refers to.
-type target struct {
-	// link leads to the file through /proc, whatever its name is.
-	link string
-	id   fileID
-	size int64
-}
-
-// fileAt returns the file behind a link in /proc. It returns nil for whatever is irrelevant: a
-// closed descriptor, a socket, or a file that the Disk does not know and that is outside its
-// directory.
-func (d *Disk) fileAt(link string) (*target, error) {
+// inspect returns the file or directory behind a link in /proc. It returns nil for whatever is
+// irrelevant: a closed descriptor, a socket, or a file that the Disk does not know and that is
+// outside its directory. For the last, it calls outside with the counts of the file, if that is set.
+func (d *Disk) inspect(link string, outside func(*FileUsage)) (*target, error) {
 	info, err := os.Stat(link)
-	if err != nil || !info.Mode().IsRegular() {
+	if err != nil || !info.Mode().IsRegular() && !info.IsDir() {
 		return nil, ignoreMissing(err)
-	}
-	t := &target{link: link, id: idOf(info), size: info.Size()}
-	if d.dirty[t.id] != nil {
-		return t, nil
 	}
 	path, err := os.Readlink(link)
-	if err != nil || !strings.HasPrefix(path, d.dir+"/") {
+	if err != nil {
 		return nil, ignoreMissing(err)
 	}
-	return t, nil
+	t := &target{link: link, path: path, id: idOf(info), size: info.Size(), isDir: info.IsDir()}
+	var inside bool
+	if t.name, inside = d.relative(path); inside || d.files.records[t.id] != nil {
+		return t, nil
+	}
+	if outside != nil && !t.isDir && hasName(info) && !volatile(path) {
+		outside(d.usage.of(path, true))
+	}
+	return nil, nil
+}
+
+// volatile reports whether a file is one that no program expects to survive a power loss. Some
+// objects of the kernel, such as an eventfd, look like files without a path.
+func volatile(path string) bool {
+	return !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "/proc/") || strings.HasPrefix(path, "/sys/")
 }
 
 // ignoreMissing drops the error for a descriptor that is not open. The call itself then fails.
@@ -91,43 +96,60 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// prepare saves what a change will destroy.
-func (d *Disk) prepare(t *target, c change) {
-	d.seen.Writes++
-	if d.dirty[t.id] == nil {
-		d.forgetDeleted()
-		if len(d.dirty) >= maxFiles {
-			return
-		}
-		// Another thread may have reused the descriptor, even for a FIFO whose open would block.
-		file, err := os.OpenFile(t.link, os.O_RDONLY|unix.O_NONBLOCK, 0)
-		if err != nil {
-			return
-		}
-		if info, err := file.Stat(); err != nil || idOf(info) != t.id {
-			_ = file.Close()
-			return
-		}
-		d.dirty[t.id] = &dirtyFile{file: file, undo: newUndoLog(t.size)}
-	}
-	d.save(t.id, t.size, c)
-}
-
-// forgetDeleted drops the records of files that have no name left, which also frees their space.
-func (d *Disk) forgetDeleted() {
-	for id, f := range d.dirty {
-		if info, err := f.file.Stat(); err != nil || info.Sys().(*syscall.Stat_t).Nlink == 0 {
-			d.forget(id)
-		}
-	}
-}
-
-// beginSync counts a sync, and reports whether it may proceed.
-func (r *request) beginSync() bool {
-	if r.disk.stalled {
+// arrive counts a call at its site, and reports whether it is to be followed. Otherwise the call
+// hangs, or the Disk only finds crash points.
+func (r *request) arrive(call string, file *FileUsage, sync bool) (*site, bool) {
+	d, now := r.disk, time.Now()
+	s := d.points.observe(call, file.Name, sync, now)
+	if d.points.stopsAt(s, len(d.files.records)+len(d.names.changes) > 0, now) {
 		r.action = sandbox.Block
+	}
+	return s, r.action != sandbox.Block && !d.options.PointsOnly
+}
+
+// fail makes the call fail.
+func (r *request) fail(errno syscall.Errno) { r.action = r.call.Fail(errno) }
+
+// beginChange reports whether a change of a file or a name goes ahead, and is to be followed.
+func (r *request) beginChange(call, name string, needsSpace bool) bool {
+	if _, follow := r.arrive(call, r.disk.usage.of(name, false), false); !follow {
 		return false
 	}
-	r.disk.seen.Syncs++
+	if needsSpace && r.disk.full() {
+		r.fail(unix.ENOSPC)
+		return false
+	}
 	return true
+}
+
+// beginSync reports whether a sync goes ahead, and is to be followed. t may be nil.
+func (r *request) beginSync(call, name string, t *target) bool {
+	d := r.disk
+	file := d.usage.of(name, false)
+	s, follow := r.arrive(call, file, true)
+	if !follow {
+		return false
+	}
+	if t != nil && d.syncFails(s, time.Now()) {
+		d.files.drop(t)
+		r.fail(unix.EIO)
+		return false
+	}
+	d.seen.Syncs++
+	file.Syncs++
+	if t != nil {
+		d.names.synced(t.path, t.id)
+	}
+	return true
+}
+
+// prepare counts a change of a file, and saves what it will destroy. It returns nil if the file is
+// not followed.
+func (d *Disk) prepare(t *target, r span) *undoLog {
+	d.seen.Writes++
+	d.usage.of(t.name, false).Writes++
+	if d.points.serving {
+		d.usage.ServingWrites++
+	}
+	return d.files.prepare(t, r)
 }

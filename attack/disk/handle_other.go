@@ -15,3 +15,5 @@ func (d *Disk) Rules() []sandbox.Rule { return nil }
 func (d *Disk) Handle(*sandbox.Call) sandbox.Action { return sandbox.Continue }
 
 func idOf(fs.FileInfo) fileID { return fileID{} }
+
+func hasName(fs.FileInfo) bool { return true }

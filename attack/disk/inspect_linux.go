@@ -7,10 +7,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
 
 func procPath(id int, format string, args ...any) string {
@@ -37,67 +40,114 @@ func (r *request) descriptor(fd int) (position, flags int64, err error) {
 	return position, flags, err
 }
 
-// read returns up to n bytes of the program's memory, from the address in an argument. It returns
-// fewer if the memory ends or may not be read. No sync depends on memory, so that is harmless.
-func (r *request) read(arg, n int) []byte {
-	if r.call.Args[arg] == 0 {
-		return nil
-	}
-	memory, err := os.Open(r.proc("mem"))
-	if err != nil {
-		return nil
-	}
-	defer memory.Close()
-	data := make([]byte, n)
-	n, _ = memory.ReadAt(data, r.int(arg))
-	return data[:n]
-}
+// link returns the link in /proc for the descriptor in an argument.
+func (r *request) link(arg int) string { return r.proc("fd/%d", r.fd(arg)) }
 
 // readInt returns the 64-bit integer that an argument points to.
 func (r *request) readInt(arg int) (int64, bool) {
-	data := r.read(arg, 8)
+	data := r.call.Read(r.call.Args[arg], 8)
 	if len(data) < 8 {
 		return 0, false
 	}
 	return int64(binary.NativeEndian.Uint64(data)), true
 }
 
-// vectorLength returns the total length of an array of struct iovec, or toEnd if it is unknown.
-func (r *request) vectorLength(arg, countArg int) (length int64) {
+// buffers are the places in the program's memory from which a write takes its data. The address is
+// 0 if the data is not in memory.
+type buffers []struct {
+	address uint64
+	length  int64
+}
+
+// buffer and vectors return the buffers in the second and third argument. copied is for data that
+// comes from another file, and whose length is in an argument.
+func (r *request) buffer() buffers { return buffers{{r.call.Args[1], r.length(2)}} }
+
+func (r *request) copied(arg int) func() buffers {
+	return func() buffers { return buffers{{0, r.length(arg)}} }
+}
+
+func (r *request) vectors() (all buffers) {
 	const maxVectors = 1024 // IOV_MAX
-	size := int(min(r.call.Args[countArg], maxVectors)) * unix.SizeofIovec
-	data := r.read(arg, size)
+	size := int(min(r.call.Args[2], maxVectors)) * unix.SizeofIovec
+	data := r.call.Read(r.call.Args[1], size)
 	if len(data) < size {
-		return toEnd
+		return buffers{{0, toEnd}}
 	}
-	for ; len(data) > 0; data = data[unix.SizeofIovec:] {
-		length += int64(min(binary.NativeEndian.Uint64(data[8:]), toEnd/maxVectors))
+	for vector := range slices.Chunk(data, unix.SizeofIovec) {
+		all = append(all, buffers{{binary.NativeEndian.Uint64(vector), int64(min(binary.NativeEndian.Uint64(vector[8:]), toEnd/maxVectors))}}...)
 	}
-	return length
+	return all
 }
 
-// path returns a path under which this process finds the file that an argument names.
-func (r *request) path(dirFD, arg int) (string, bool) {
-	name, _, ok := bytes.Cut(r.read(arg, unix.PathMax), []byte{0})
-	switch {
-	case bytes.HasPrefix(name, []byte("/")):
-		return r.proc("root%s", name), ok
-	case dirFD == unix.AT_FDCWD:
-		return r.proc("cwd/%s", name), ok
+func (b buffers) length() (n int64) {
+	for _, e := range b {
+		n += e.length
 	}
-	return r.proc("fd/%d/%s", dirFD, name), ok
+	return n
 }
 
-// sharedInodes returns the inode numbers of the shared mappings in the text of /proc/PID/maps.
-func sharedInodes(maps string) map[uint64]bool {
-	inodes := map[uint64]bool{}
-	for line := range strings.Lines(maps) {
-		// address permissions offset device inode path
-		if fields := strings.Fields(line); len(fields) > 4 && strings.HasSuffix(fields[1], "s") {
-			if inode, err := strconv.ParseUint(fields[4], 10, 64); err == nil {
-				inodes[inode] = true
-			}
+// read returns up to the first n bytes.
+func (b buffers) read(c *sandbox.Call, n int64) (data []byte) {
+	for _, e := range b {
+		want := int(min(e.length, n-int64(len(data))))
+		part := c.Read(e.address, want)
+		if data = append(data, part...); len(part) < want {
+			break
 		}
 	}
-	return inodes
+	return data
+}
+
+// pathArgument is a path at an address of the program, relative to one of its descriptors.
+type pathArgument struct {
+	dir     int
+	address uint64
+}
+
+// at returns the path that follows a directory's descriptor, and cwd one that stands alone.
+func (r *request) at(arg int) pathArgument  { return pathArgument{r.fd(arg), r.call.Args[arg+1]} }
+func (r *request) cwd(arg int) pathArgument { return pathArgument{unix.AT_FDCWD, r.call.Args[arg]} }
+
+// path returns a path under which this process finds the file that an argument names. It is "" if
+// the argument is not valid, so that the call fails.
+func (r *request) path(p pathArgument) (string, error) {
+	name, _, ok := bytes.Cut(r.call.Read(p.address, unix.PathMax), []byte{0})
+	switch {
+	case !ok:
+		// The address may be wrong, or the program may hide its memory.
+		_, err := os.Readlink(r.proc("cwd"))
+		return "", err
+	case bytes.HasPrefix(name, []byte("/")):
+		return r.proc("root%s", name), nil
+	case p.dir == unix.AT_FDCWD:
+		return r.proc("cwd/%s", name), nil
+	}
+	return r.proc("fd/%d/%s", p.dir, name), nil
+}
+
+// mapping is a shared mapping of a file.
+type mapping struct {
+	addresses span
+	offset    int64
+	inode     uint64
+	path      string
+}
+
+func (r *request) sharedMappings() (all []mapping, err error) {
+	text, err := os.ReadFile(r.proc("maps"))
+	for line := range strings.Lines(string(text)) {
+		// The format is "from-to permissions offset device inode path", as in "rw-s" for shared.
+		if _, rest, _ := strings.Cut(line, " "); len(rest) < 4 || rest[3] != 's' {
+			continue
+		}
+		var m mapping
+		var ignored string
+		_, bad := fmt.Sscanf(line, "%x-%x %s %x %s %d", &m.addresses.From, &m.addresses.To, &ignored, &m.offset, &ignored, &m.inode)
+		if _, path, ok := strings.Cut(line, "/"); ok && bad == nil {
+			m.path = "/" + strings.TrimSuffix(path, "\n")
+			all = append(all, m)
+		}
+	}
+	return all, err
 }

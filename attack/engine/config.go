@@ -35,6 +35,28 @@ type System interface {
 	Close(keep bool) error
 }
 
+// Servers is a System of real servers, whose crashes are followed in detail. Its clients wait while
+// no node runs, and must be able to write after the faults.
+type Servers interface {
+	System
+	// Served takes note that a client of a node has completed an operation that began at a time.
+	Served(id uint64, began time.Time)
+	// DescribeCrashes describes the crashes that are most likely to have done harm between two
+	// times. Its times count from origin.
+	DescribeCrashes(origin, from, to time.Time) []string
+	// Coverage says what the run has tested, given the number of acknowledged writes.
+	Coverage(writes int) Coverage
+}
+
+// Coverage is what a run has tested, and what it has not.
+type Coverage struct {
+	// Case has the counters, and the requirements that make a run with too little inconclusive.
+	Case verdict.Case
+	// Facts are shown with every verdict. Details are only in the report.
+	Facts   []report.Fact
+	Details []report.Section
+}
+
 // Config describes a run.
 type Config struct {
 	// Name is the title of the report.
@@ -106,6 +128,8 @@ type Result struct {
 	// Summary says what was checked, and Explanations describe the first violations.
 	Summary      string
 	Explanations []string
+	// Coverage says how many crashes the run had, and what it did not try.
+	Coverage []report.Fact
 	// OK, Failed and Unknown count the operations by their outcomes.
 	OK, Failed, Unknown int
 	// Dir has the history, the report and the logs.

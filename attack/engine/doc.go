@@ -6,11 +6,11 @@
 //
 //	RUNNER-1  An operation is recorded before the driver sees it, and completed after the driver
 //	          has returned. Its outcome is Failed only if the driver says so.
-//	RUNNER-2  Time never decides between pass and violation. If the cluster does not serve after
-//	          the faults, or the run is interrupted, the verdict is unknown, unless the history
-//	          already has a violation.
+//	RUNNER-2  Time never decides between pass and violation. If the cluster does not serve reads
+//	          and writes after the faults, or the run is interrupted, the verdict is unknown,
+//	          unless the history already has a violation.
 //	RUNNER-3  If the cluster does not start, a fault cannot be carried out, or a driver reports a
 //	          FatalError, Run returns an error and no verdict.
 //	RUNNER-4  When Run returns, the System and all clients are closed.
-//	RUNNER-5  A node that exits by itself is a violation, unless a fault had damaged its data.
+//	RUNNER-5  A node that exits by itself is a violation, unless it has a process.Excuse.
 package engine

@@ -38,6 +38,8 @@ type memory struct {
 	leader func(context.Context) (uint64, error)
 	exits  []process.Exit
 	closed bool
+	// real makes the system implement Servers.
+	real bool
 }
 
 func (m *memory) locked(do func()) {
@@ -124,8 +126,12 @@ func attack(t *testing.T, m *memory, interrupt time.Duration, faults ...nemesis.
 		if interrupt > 0 {
 			time.AfterFunc(interrupt, cancel)
 		}
+		var system System = m
+		if m.real {
+			system = servers{m}
+		}
 		res, err = Run(ctx, Config{
-			Name: "memory", Dir: dir, System: m, Workload: w, Course: course.New(),
+			Name: "memory", Dir: dir, System: system, Workload: w, Course: course.New(),
 			Driver: driver.Func(func(context.Context, driver.Env) (driver.Client, error) { return driver.ClientFunc(m.do), nil }),
 			Faults: nemesis.Plan{Faults: faults, Nodes: 1, For: 20 * time.Second, Seed: 1}, Clients: 3, Rate: 20,
 			Timeout: time.Second, Ready: time.Minute,
@@ -203,21 +209,53 @@ func TestARunThatCannotBeCarriedOutHasNoVerdict(t *testing.T) {
 }
 
 // RUNNER-5
-func TestANodeThatExitsIsAViolationUnlessItWasDamaged(t *testing.T) {
-	for _, damaged := range []bool{false, true} {
+func TestANodeThatExitsIsAViolationUnlessItHasAnExcuse(t *testing.T) {
+	for _, excuse := range []process.Excuse{"", process.Damaged, process.LateDamage, process.DiskError} {
 		m := &memory{}
 		m.reply = after(100, func() error {
-			m.up, m.exits = false, []process.Exit{{Node: 1, Status: "exit status 2", Output: "panic: index", Damaged: damaged}}
+			m.up, m.exits = false, []process.Exit{{Node: 1, Status: "exit status 2", Output: "panic: index", Excuse: excuse}}
 			return nil
 		})
 		res, err := attack(t, m, 0)
 		require.NoError(t, err)
 		require.NotEqual(t, verdict.Pass, res.Verdict.Outcome, "there was no final read")
-		require.Equal(t, !damaged, res.Verdict.Outcome == verdict.Violated)
-		if !damaged {
-			require.Contains(t, res.Details()[0], "panic: index")
-		}
+		require.Equal(t, excuse == "", res.Verdict.Outcome == verdict.Violated)
+		require.Equal(t, excuse == "" || excuse == process.LateDamage, strings.Contains(res.Details()[0], "panic: index"))
 	}
+}
+
+// servers adds the methods of Servers to a memory.
+type servers struct{ *memory }
+
+func (servers) Served(uint64, time.Time)                   {}
+func (servers) DescribeCrashes(_, _, _ time.Time) []string { return []string{"The crash."} }
+func (servers) Coverage(int) Coverage                      { return Coverage{} }
+
+// RUNNER-2
+func TestServersMustAcceptAWriteAfterTheFaults(t *testing.T) {
+	res, err := attack(t, &memory{real: true}, 0, kill)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Details())
+
+	writes := 0
+	res, err = attack(t, &memory{real: true, reply: func(op driver.Op) error {
+		if op.Kind == driver.Insert {
+			writes++
+		}
+		if op.Kind != driver.Insert || writes < 10 {
+			return nil
+		}
+		return driver.Failed(errors.New("read-only"), "it says so")
+	}}, 0, kill)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Unknown, res.Verdict.Outcome)
+	require.Regexp(t, "node 1 did not accept a write .*read-only", res.Details()[0])
+}
+
+func TestAViolationNamesItsCrash(t *testing.T) {
+	res, err := attack(t, &memory{real: true, forgetful: true}, 0, kill)
+	require.NoError(t, err)
+	require.Contains(t, res.Details()[0], "The crash.")
 }
 
 // RUNNER-1

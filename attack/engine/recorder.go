@@ -29,7 +29,7 @@ func (r *recorder) invoke(s *session, op driver.Op) (id int) {
 	r.events++
 	id = len(r.entries) + 1
 	r.entries = append(r.entries, workload.Entry{
-		ID: id, Client: s.number, Node: s.node, Op: op, Outcome: history.Unknown, Final: s.final,
+		ID: id, Client: s.number, Node: s.node, Op: op, Outcome: history.Unknown, Final: s.final, Healed: s.healed,
 		Call: r.events, Return: history.Never, CallTime: time.Now().UnixNano(),
 	})
 	return id

@@ -1,15 +1,19 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/workload"
+	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
@@ -23,6 +27,8 @@ const (
 // run is the state of one call of Run.
 type run struct {
 	Config
+	// servers is the System, or nil if that does not implement Servers.
+	servers  Servers
 	recorder recorder
 	journal  *journal
 	pauses   *pauses
@@ -40,6 +46,7 @@ type run struct {
 // carried out. If ctx ends after the workload has begun, the history so far is checked and saved.
 func Run(ctx context.Context, cfg Config) (*Result, error) {
 	r := &run{Config: cfg, pauses: newPauses()}
+	r.servers, _ = cfg.System.(Servers)
 	var err error
 	if r.journal, err = openJournal(&r.Config, &r.recorder); err != nil {
 		return nil, errors.Join(err, r.System.Close(false))
@@ -51,9 +58,10 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, errors.Join(err, r.System.Close(false), r.journal.close())
 	}
 	r.inspectNodes()
+	coverage := r.coverage()
 	r.journal.enter("checking")
 	checked := r.check(ctx)
-	res := &Result{Verdict: r.judge(checked), Summary: checked.Summary, Explanations: checked.Explanations, Dir: r.Dir, Seed: r.Faults.Seed}
+	res := &Result{Verdict: r.judge(checked), Summary: checked.Summary, Explanations: checked.Explanations, Coverage: coverage, Dir: r.Dir, Seed: r.Faults.Seed}
 	for _, v := range r.found.Violations {
 		res.Explanations = append(res.Explanations, v.Message)
 	}
@@ -82,6 +90,9 @@ func (r *run) attack(parent context.Context) error {
 	}
 	defer r.watchExits(ctx)()
 	r.work(ctx, target)
+	if ctx.Err() == nil {
+		r.writeFinally(ctx, target.Nodes)
+	}
 	if r.Recovery > 0 && ctx.Err() == nil {
 		r.journal.enter("healing")
 		r.journal.log(fmt.Sprintf("waiting %v for the cluster to recover", r.Recovery))
@@ -107,11 +118,8 @@ func (r *run) watchExits(ctx context.Context) (stop func()) {
 		for logged, more := 0, true; more; {
 			more = sleep.For(ctx, pollInterval)
 			for exits := r.System.Exits(); logged < len(exits); logged++ {
-				what := "exited by itself"
-				if exits[logged].Damaged {
-					what = "refused to run with damaged data"
-				}
-				r.journal.log(fmt.Sprintf("node %d %s (%s)", exits[logged].Node, what, exits[logged].Status))
+				e := exits[logged]
+				r.journal.log(fmt.Sprintf("node %d exited %s (%s)", e.Node, cmp.Or(e.Excuse, "by itself"), e.Status))
 			}
 		}
 	})
@@ -132,50 +140,24 @@ func (r *run) work(ctx context.Context, target nemesis.Target) {
 	for _, s := range r.sessions {
 		clients.Go(func() {
 			for last := r.began; sleep.Until(pacing, last.Add(s.jitter(interval))) && pacing.Err() == nil; {
+				// An operation that no node can answer tests nothing.
+				for r.servers != nil && len(target.Nodes.Running()) == 0 && sleep.For(pacing, restartPoll) {
+				}
 				last = time.Now()
 				r.Workload.Step(ctx, s)
 			}
 		})
 	}
-	report := nemesis.Inject(ctx, r.Faults, target, r.Course, r.journal.log)
-	if report.Err != nil {
-		r.abort(fmt.Errorf("cannot inject a fault: %w", report.Err))
+	injected := nemesis.Inject(ctx, r.Faults, target, r.Course, r.journal.log)
+	if injected.Err != nil {
+		r.abort(fmt.Errorf("cannot inject a fault: %w", injected.Err))
 	}
-	merge(&r.found, &report.Case)
+	merge(&r.found, &injected.Case)
 	stop()
 	r.pauses.resumeAll(r.sessions)
 	clients.Wait()
-}
-
-// readFinally makes the final reads through all nodes that run (RUNNER-2).
-func (r *run) readFinally(ctx context.Context, nodes nemesis.Nodes) {
-	r.journal.enter("reading")
-	r.journal.log("final reads")
-	errs := r.eachSession(ctx, r.Ready+r.Settle, func(ctx context.Context, s *session) error {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		// A node that has exited is reported as such, and waiting for it would add nothing.
-		running := func() bool { return slices.Contains(nodes.Running(), uint64(s.node)) }
-		var watcher sync.WaitGroup
-		watcher.Go(func() {
-			for running() && sleep.For(ctx, pollInterval) {
-			}
-			cancel()
-		})
-		s.final = true
-		err := r.Workload.Final(ctx, s)
-		cancel()
-		watcher.Wait()
-		s.stranded = !running()
-		if s.stranded {
-			return nil
-		}
-		return err
-	})
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
-		node := r.sessions[i].node
-		r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d did not serve within %v after the faults had ended: %v%s",
-			node, r.Ready, errs[i], LastOutput(r.System.Output(uint64(node)))))
+	for _, s := range r.sessions {
+		s.healed = true
 	}
 }
 
@@ -208,14 +190,22 @@ func (r *run) inspectNodes() {
 	merge(&r.found, &observed)
 	reported, damaged := map[uint64]bool{}, map[uint64]bool{}
 	for _, exit := range r.System.Exits() {
-		switch {
-		case exit.Damaged:
+		switch exit.Excuse {
+		case process.Damaged:
 			r.found.Evidence.Add("exits of nodes with damaged data", 1)
 			damaged[exit.Node] = true
-		case !reported[exit.Node]:
-			reported[exit.Node] = true
-			r.found.Violations = append(r.found.Violations, *verdict.Violationf("process", "died",
-				"node %d exited by itself (%s)%s", exit.Node, exit.Status, LastOutput(exit.Output)).On(0, exit.Node))
+		case process.DiskError:
+			r.found.Evidence.Add("exits of nodes after disk errors", 1)
+		case process.LateDamage:
+			r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d served with corrupted data, and exited later (%s). "+
+				"That is right if it had just noticed the damage, and a bug otherwise.%s", exit.Node, exit.Status, LastOutput(exit.Output)))
+		default:
+			if !reported[exit.Node] {
+				reported[exit.Node] = true
+				context := strings.Join(append([]string{LastOutput(exit.Output)}, r.describeCrashes(exit.At, exit.At)...), "\n")
+				r.found.Violations = append(r.found.Violations, *verdict.Violationf("process", "died",
+					"node %d exited by itself (%s)%s", exit.Node, exit.Status, context).On(0, exit.Node))
+			}
 		}
 	}
 	for _, s := range r.sessions {
@@ -223,6 +213,30 @@ func (r *run) inspectNodes() {
 			r.excused++
 		}
 	}
+}
+
+func (r *run) describeCrashes(from, to time.Time) []string {
+	if r.servers == nil {
+		return nil
+	}
+	return r.servers.DescribeCrashes(r.began, from, to)
+}
+
+// coverage adds what the run has tested to its findings and its report, and returns the summary.
+func (r *run) coverage() []report.Fact {
+	if r.servers == nil {
+		return nil
+	}
+	writes := 0
+	for i := range r.recorder.entries {
+		if r.recorder.entries[i].AcknowledgedWrite() {
+			writes++
+		}
+	}
+	c := r.servers.Coverage(writes)
+	merge(&r.found, &c.Case)
+	r.Settings = slices.Concat([]report.Section{{Title: "Coverage", Facts: c.Facts}}, r.Settings, c.Details)
+	return c.Facts
 }
 
 func (r *run) check(ctx context.Context) *workload.Checked {
@@ -234,7 +248,7 @@ func (r *run) check(ctx context.Context) *workload.Checked {
 	defer cancel()
 	return r.Workload.Check(ctx, &workload.Run{
 		Entries: r.recorder.entries, Events: r.Course.End(), Began: r.began,
-		Nodes: r.Faults.Nodes, Clients: r.Clients, Excused: r.excused, Seed: r.Faults.Seed,
+		Nodes: r.Faults.Nodes, Clients: r.Clients, Excused: r.excused, Seed: r.Faults.Seed, Crashes: r.describeCrashes,
 	})
 }
 

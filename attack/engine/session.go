@@ -19,8 +19,8 @@ type session struct {
 	client       driver.Client
 	rand         *rand.Rand
 	gate         gate
-	// final is set once the final reads have begun.
-	final bool
+	// healed is set once the faults have ended, and final once the final reads have begun.
+	healed, final bool
 	// stranded is set if the client's node was down when the final reads ended.
 	stranded bool
 }
@@ -52,7 +52,11 @@ func (s *session) Do(ctx context.Context, op driver.Op) workload.Entry {
 func (s *session) call(ctx context.Context, op driver.Op) (driver.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.run.Timeout)
 	defer cancel()
+	began := time.Now()
 	result, err := s.client.Do(ctx, op)
+	if err == nil && s.run.servers != nil {
+		s.run.servers.Served(uint64(s.node), began)
+	}
 	if _, fatal := errors.AsType[*driver.FatalError](err); fatal {
 		s.run.abort(fmt.Errorf("client %d: %w", s.number, err))
 	}

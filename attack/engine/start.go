@@ -14,6 +14,9 @@ import (
 // pollInterval is the time between two probes, and between two looks at the nodes' processes.
 const pollInterval = 100 * time.Millisecond
 
+// restartPoll is the time between two looks of a client at a cluster that is down.
+const restartPoll = 10 * time.Millisecond
+
 // shownLines is the number of lines of a node's output that a message shows.
 const shownLines = 15
 

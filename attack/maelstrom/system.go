@@ -77,7 +77,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 			return err
 		}
 		if slices.Contains(s.Nemesis, string(nemesis.PowerLoss)) {
-			d, err := disk.New(s.dataDir(id))
+			d, err := disk.New(s.dataDir(id), disk.Options{Seed: s.Seed + id})
 			if err != nil {
 				return fmt.Errorf("cannot simulate power loss: %w", err)
 			}

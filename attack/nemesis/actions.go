@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // The counters that power losses add to the evidence.
@@ -124,9 +125,7 @@ func (x *Executor) Disturb(a *Active, links []relay.Link, rule relay.Rule) {
 	if len(links) == 0 {
 		return
 	}
-	a.links, a.rule = links, rule
-	a.before = effectsOf(rule, x.target.Network.Effects(links...))
-	x.setRules()
+	x.changeRules(func() { a.links, a.rule, a.before = links, rule, effectsOf(rule, x.target.Network.Effects(links...)) })
 }
 
 // LosePower cuts the power of nodes until the fault ends, and returns what they lost.
@@ -146,6 +145,26 @@ func (x *Executor) LosePower(ctx context.Context, a *Active, ids ...uint64) []pr
 		x.Count(CounterLostBytes, loss.LostBytes)
 	}
 	return losses
+}
+
+// flickerPeriod is the time between two jumps of a clock that flickers.
+const flickerPeriod = 10 * time.Millisecond
+
+// ShiftClocks shifts the clocks of nodes until ctx ends, or makes them flicker. It returns how often
+// the nodes have read a wrong time.
+func ShiftClocks(ctx context.Context, clocks Clocks, offset time.Duration, flicker bool, ids ...uint64) uint64 {
+	shift := func(offset time.Duration) (reads int64) {
+		for _, id := range ids {
+			reads += clocks.ShiftClock(id, offset)
+		}
+		return reads
+	}
+	before := shift(offset)
+	for next := time.Duration(0); flicker && sleep.For(ctx, flickerPeriod); next = offset - next {
+		shift(next)
+	}
+	<-ctx.Done()
+	return uint64(shift(0) - before)
 }
 
 // Wipe kills a node until the fault ends, and removes its data. It returns the number of files that

@@ -1,9 +1,14 @@
 package nemesis
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // maxDescribed is the number of steps that Describe lists.
@@ -14,15 +19,22 @@ func (p Plan) Describe() string {
 	if err := p.Validate(); err != nil {
 		return fmt.Sprintf("invalid plan: %v\n", err)
 	}
-	var b strings.Builder
-	count := 0
-	for s := range p.Steps() {
-		count++
-		if count > maxDescribed {
-			b.WriteString("(later steps are not listed)\n")
-			break
+	var steps []Step
+	for _, schedule := range p.Schedules() {
+		count := 0
+		for s := range schedule {
+			if count, steps = count+1, append(steps, s); count > maxDescribed {
+				break
+			}
 		}
+	}
+	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
+	var b strings.Builder
+	for _, s := range steps[:min(len(steps), maxDescribed)] {
 		fmt.Fprintf(&b, "%7.2fs  for %5.2fs  %s: %s\n", s.At.Seconds(), s.For.Seconds(), s.Kind, p.describe(s))
+	}
+	if len(steps) > maxDescribed {
+		b.WriteString("(later steps are not listed)\n")
 	}
 	fmt.Fprintf(&b, "%7.2fs  heal\n", p.For.Seconds())
 	return b.String()
@@ -35,7 +47,10 @@ func (p Plan) describe(s Step) string {
 	if s.Leader {
 		who, subject, others = "the leader", "the leader is", "the other nodes"
 	}
-	everyNode := len(s.Nodes) == n
+	everyNode, again := len(s.Nodes) == n, ""
+	if s.Series {
+		again = ", again and again"
+	}
 	switch s.Kind {
 	case Partition:
 		text := subject + " cut off from " + others
@@ -61,15 +76,34 @@ func (p Plan) describe(s Step) string {
 		}
 		return fmt.Sprintf("traffic between %s is delayed by %v", who, s.Delay)
 	case Kill:
-		return subject + " killed"
+		return subject + " killed" + again
 	case Pause:
 		return subject + " paused"
 	case PowerLoss:
-		return subject + " without power"
+		return subject + " without power" + again
 	case Wipe:
 		return subject + " killed and wiped"
 	case Corrupt:
 		return subject + " killed and corrupted"
+	case SyncError:
+		if s.Severe {
+			return "the syncs of " + who + " fail until the power is lost"
+		}
+		return "a sync of " + who + " fails, and later the power is lost"
+	case FullDisk:
+		if s.Severe {
+			who += ", also during a restart"
+		}
+		return "there is no space on " + who + ", and later the power is lost"
+	case Clock:
+		direction := "ahead"
+		if s.Offset < 0 {
+			direction = "behind"
+		}
+		if s.Flicker {
+			return fmt.Sprintf("the time on %s flickers between right and %v %s", who, s.Offset.Abs(), direction)
+		}
+		return fmt.Sprintf("the time on %s is %v %s", who, s.Offset.Abs(), direction)
 	}
 	return "a client is paused"
 }
@@ -101,4 +135,21 @@ func someOf(names []string) string {
 		return fmt.Sprintf("%s and %d more files", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
 	return strings.Join(names, ", ")
+}
+
+// describeLosses says in short what nodes have lost. Their logs have the details.
+func describeLosses(losses []process.PowerLoss) (lines []string) {
+	for _, loss := range losses {
+		var lost []string
+		if loss.LostBytes > 0 {
+			lost = append(lost, fmt.Sprintf("%d unsynced bytes of %s", loss.LostBytes, someOf(loss.LostFiles)))
+		}
+		if names := len(loss.Undone) - len(loss.LostFiles); names > 0 {
+			lost = append(lost, plural.Of(names, "unsynced directory change"))
+		}
+		if len(lost) > 0 {
+			lines = append(lines, fmt.Sprintf("node %d lost %s", loss.Node, strings.Join(lost, " and ")))
+		}
+	}
+	return lines
 }

@@ -1,23 +1,26 @@
 // Package nemesis schedules faults, carries them out, and counts their effects.
 //
-// A Plan lists the faults that a test asks for. Plan.Steps turns it into a schedule, and Inject
-// applies that schedule to a Target. Inject is built on the Executor, which callers with schedules
-// of their own use directly. The faults of an Executor may overlap.
+// A Plan lists the faults that a test asks for. Plan.Schedules turns it into schedules, and Inject
+// applies them to a Target, side by side. Inject is built on the Executor, which callers with
+// schedules of their own use directly.
 //
 // Invariants:
 //
-//	NEMESIS-1  A schedule depends only on the plan and its seed. It has one fault at a time, a
-//	           quiet period before each, and every listed fault at least once. It ends within
-//	           Plan.For.
+//	NEMESIS-1  The schedules depend only on the plan and its seed. Each has one fault at a time and
+//	           a quiet period before each, and ends within Plan.For. Together they have every
+//	           listed fault at least once.
 //	NEMESIS-2  Unless Fault.Nodes says otherwise, a fault hits at most Plan.Tolerates nodes (but
 //	           at least one), and wipes and corruptions together damage at most Plan.Tolerates
-//	           distinct nodes in a run. Power losses are the exception: they also hit all nodes.
+//	           distinct nodes in a run. Power losses and disk errors are the exception: they also
+//	           hit all nodes. Faults that can take a node down never overlap each other.
 //	NEMESIS-3  A fault that cannot be carried out is an error, and is never replaced by a weaker
 //	           one. A node that has already exited is skipped.
 //	NEMESIS-4  A fault counts only by its effects: nodes that were killed or paused, bytes that
-//	           were held or delayed, connections that were reset, files that were damaged. A power
-//	           loss counts only if it killed a node whose writes were seen. A listed fault that
-//	           never had an effect makes the run inconclusive (but see IdleNetwork).
+//	           were held or delayed, connections that were reset, files that were damaged, calls
+//	           that failed, wrong times that were read. A power loss counts only if it killed a
+//	           node whose writes were seen. A listed fault that never had an effect makes the run
+//	           inconclusive (but see IdleNetwork).
 //	NEMESIS-5  The link rules of overlapping faults add up, and the end of a fault undoes only
-//	           that fault. After healing, no link has a rule and no node or client is paused.
+//	           that fault. After healing, no link has a rule, no node or client is paused, and all
+//	           disks and clocks work.
 package nemesis

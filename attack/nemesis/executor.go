@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
@@ -13,20 +12,13 @@ import (
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
-// Executor applies faults to a target along a timeline, undoes them, and counts their effects.
-// Faults may overlap.
+// Executor applies faults to a target, undoes them, and counts their effects. Faults may overlap.
 //
-// One goroutine schedules actions with At, calls Run, and then calls Heal. An action starts a fault
-// with Begin and methods such as Kill, and schedules its End. Other goroutines may only use
-// Elapsed, Lasting, Try, Errors, Count, Evidence, RecordBegin and RecordEnd.
+// A fault starts with Begin and methods such as Kill, and ends with End or Heal. The calls for
+// faults of nodes must come one at a time. Other faults may have goroutines of their own.
 type Executor struct {
-	// Baseline has the rules of the links in the absence of faults, from Run until Heal.
-	Baseline map[relay.Link]relay.Rule
-	// StopOnError makes Run return after the first error.
-	StopOnError bool
 	// IgnoreExits drops the error of an operation on a node that exits just as it is applied. It is
 	// for callers that learn about such exits in another way.
 	IgnoreExits bool
@@ -34,22 +26,16 @@ type Executor struct {
 	target Target
 	course *course.Course
 	begun  time.Time
-	// pending is sorted by time, and then by the order of the calls of At.
-	pending []action
 	// pausedBy has the fault that holds each paused node.
 	pausedBy map[uint64]*Active
 
 	mu sync.Mutex
-	// Only the goroutine of Run changes active, so it may read it without the lock.
+	// baseline has the rules of the links in the absence of faults.
+	baseline map[relay.Link]relay.Rule
 	active   []*Active
 	recorded int
 	evidence verdict.Evidence
 	errs     []error
-}
-
-type action struct {
-	at time.Duration
-	do func(context.Context)
 }
 
 // Active is a fault that has begun.
@@ -61,11 +47,6 @@ type Active struct {
 	Killed, Paused []uint64
 	// Effects counts the effects (NEMESIS-4). End adds the effects on links.
 	Effects uint64
-	// Ended, if not nil, is called when End or Heal has undone the fault.
-	Ended func(context.Context)
-	// Lingers is set if the fault outlasts End, as a lost disk does until it is rebuilt. The caller
-	// must then call RecordEnd.
-	Lingers bool
 
 	links        []relay.Link
 	rule         relay.Rule
@@ -81,52 +62,35 @@ func NewExecutor(t Target, c *course.Course) *Executor {
 // Elapsed returns the current time on the timeline.
 func (x *Executor) Elapsed() time.Duration { return time.Since(x.begun) }
 
-// At schedules an action. Actions with the same time run in the order in which they were scheduled.
-func (x *Executor) At(at time.Duration, do func(context.Context)) {
-	i := sort.Search(len(x.pending), func(i int) bool { return x.pending[i].at > at })
-	x.pending = slices.Insert(x.pending, i, action{at, do})
-}
-
-// Run performs the actions that are scheduled before until, one at a time and even if it is late.
-// It returns at that time, or when ctx ends.
-func (x *Executor) Run(ctx context.Context, until time.Duration) {
-	x.setRules()
-	for len(x.pending) > 0 && x.pending[0].at < until {
-		next := x.pending[0]
-		x.pending = x.pending[1:]
-		if !sleep.Until(ctx, x.begun.Add(next.at)) {
-			return
-		}
-		next.do(ctx)
-		if x.StopOnError && len(x.Errors()) > 0 {
-			return
-		}
-	}
-	sleep.Until(ctx, x.begun.Add(until))
+// SetBaseline sets the rules that links have in the absence of faults, until Heal.
+func (x *Executor) SetBaseline(rules map[relay.Link]relay.Rule) {
+	x.changeRules(func() { x.baseline = rules })
 }
 
 // Begin records the beginning of a fault that has not done anything yet. The targets are the nodes
 // on which the report draws it.
 func (x *Executor) Begin(name string, targets []int) *Active {
-	a := &Active{Name: name, Number: x.RecordBegin(events.Fault, name, targets)}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.active = append(x.active, a)
-	return a
+	x.recorded++
+	x.course.Add(events.Event{Kind: events.Fault, Fault: x.recorded, Name: name, Targets: targets})
+	x.active = append(x.active, &Active{Name: name, Number: x.recorded})
+	return x.active[len(x.active)-1]
 }
 
 // End undoes a fault, unless it has ended already. If ctx has ended, killed nodes stay down.
 func (x *Executor) End(ctx context.Context, a *Active) {
+	x.mu.Lock()
 	i := slices.Index(x.active, a)
+	if i >= 0 {
+		x.active = slices.Delete(x.active, i, i+1)
+	}
+	x.mu.Unlock()
 	if i < 0 {
 		return
 	}
-	x.mu.Lock()
-	x.active = slices.Delete(x.active, i, i+1)
-	x.mu.Unlock()
 	if len(a.links) > 0 {
-		a.Effects += uint64(effectsOf(a.rule, x.target.Network.Effects(a.links...)) - a.before)
-		x.setRules()
+		x.changeRules(func() { a.Effects += uint64(effectsOf(a.rule, x.target.Network.Effects(a.links...)) - a.before) })
 	}
 	x.resume(ctx, a)
 	for _, id := range a.Killed {
@@ -134,45 +98,36 @@ func (x *Executor) End(ctx context.Context, a *Active) {
 			x.Try("starting", x.Restart(ctx, id))
 		}
 	}
-	if !a.Lingers {
-		x.RecordEnd(a.Number, a.Name, a.Effects)
-	}
-	if a.Ended != nil {
-		a.Ended(ctx)
-	}
+	x.course.Add(events.Event{Kind: events.FaultEnd, Fault: a.Number, Name: a.Name, Count: a.Effects})
 }
 
 // Heal ends all faults and removes the rules of all links. It does not start nodes that are down
-// for another reason than a fault.
+// for another reason than a fault. No other call may be in progress.
 func (x *Executor) Heal(ctx context.Context) {
 	for len(x.active) > 0 {
 		x.End(ctx, x.active[0])
 	}
-	x.pending, x.Baseline = nil, nil
-	x.setRules()
+	x.SetBaseline(nil)
 	x.course.Add(events.Event{Kind: events.Healed})
 }
 
-// setRules applies the baseline and the rules of all active faults to the network.
-func (x *Executor) setRules() {
+// changeRules makes a change, and then applies the baseline and the rules of all active faults to
+// the network.
+func (x *Executor) changeRules(change func()) {
 	if x.target.Network == nil {
 		return
 	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	change()
 	rules := map[relay.Link]relay.Rule{}
-	maps.Copy(rules, x.Baseline)
+	maps.Copy(rules, x.baseline)
 	for _, a := range x.active {
 		for _, l := range a.links {
 			rules[l] = merge(rules[l], a.rule)
 		}
 	}
 	x.target.Network.Set(rules)
-}
-
-// Lasting returns the number of faults that have begun and not ended.
-func (x *Executor) Lasting() int {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return len(x.active)
 }
 
 // Try reports whether err is nil. Otherwise it records the error, after what was being done.
@@ -206,19 +161,4 @@ func (x *Executor) Evidence() *verdict.Evidence {
 	var e verdict.Evidence
 	e.Merge(&x.evidence)
 	return &e
-}
-
-// RecordBegin adds an events.Fault or events.Change to the course, and returns its number. It is
-// for work that the caller does beside the timeline, such as a membership change.
-func (x *Executor) RecordBegin(kind events.Kind, name string, targets []int) int {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.recorded++
-	x.course.Add(events.Event{Kind: kind, Fault: x.recorded, Name: name, Targets: targets})
-	return x.recorded
-}
-
-// RecordEnd adds the end of a fault or change to the course, with the number of its effects.
-func (x *Executor) RecordEnd(number int, name string, effects uint64) {
-	x.course.Add(events.Event{Kind: events.FaultEnd, Fault: number, Name: name, Count: effects})
 }

@@ -1,10 +1,7 @@
 package nemesis
 
 import (
-	"context"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,29 +10,12 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 )
 
-func TestActionsRunInOrderUntilTheEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		x := NewExecutor(Target{}, nil)
-		var got []string
-		note := func(name string) func(context.Context) {
-			return func(context.Context) { got = append(got, name+" "+x.Elapsed().String()) }
-		}
-		x.At(5*time.Second, note("too late"))
-		x.At(2*time.Second, note("a"))
-		x.At(time.Second, func(context.Context) { x.At(2*time.Second, note("c")) })
-		x.At(2*time.Second, note("b"))
-		x.Run(t.Context(), 5*time.Second)
-		require.Equal(t, []string{"a 2s", "b 2s", "c 2s"}, got)
-		require.Equal(t, 5*time.Second, x.Elapsed())
-	})
-}
-
 // NEMESIS-5.
 func TestRulesOfOverlappingFaultsAddUp(t *testing.T) {
 	f := newFake(3)
 	x := NewExecutor(f.target(), nil)
 	forth, back := relay.Link{From: 1, To: 2}, relay.Link{From: 2, To: 1}
-	x.Baseline = map[relay.Link]relay.Rule{forth: {Delay: 2, BytesPerSecond: 100}}
+	x.SetBaseline(map[relay.Link]relay.Rule{forth: {Delay: 2, BytesPerSecond: 100}})
 	stall, cut, slow := x.Begin("stall", nil), x.Begin("cut", nil), x.Begin("slow", nil)
 	x.Disturb(stall, []relay.Link{forth}, relay.Rule{Hold: relay.HoldBoth})
 	x.Disturb(cut, []relay.Link{forth, back}, relay.Rule{Cut: true})
@@ -48,7 +28,6 @@ func TestRulesOfOverlappingFaultsAddUp(t *testing.T) {
 	require.Zero(t, slow.Effects, "nothing passed that could have been delayed")
 	require.Positive(t, cut.Effects)
 	require.Equal(t, map[relay.Link]relay.Rule{forth: {Delay: 2, BytesPerSecond: 100, Hold: relay.HoldBoth}}, f.rules)
-	require.Equal(t, 1, x.Lasting())
 	x.Heal(t.Context())
 	require.True(t, f.healthy())
 }
@@ -67,7 +46,6 @@ func TestEndUndoesOnlyItsOwnFault(t *testing.T) {
 	x.Pause(ctx, later, 1)
 	x.End(ctx, first)
 	require.True(t, f.paused[1])
-	later.Lingers = true
 	x.Heal(ctx)
 	require.Empty(t, x.Errors())
 	require.Equal(t, []string{"pause 1", "kill 1", "start 1", "pause 1", "resume 1"}, f.calls)
@@ -77,7 +55,7 @@ func TestEndUndoesOnlyItsOwnFault(t *testing.T) {
 			ends = append(ends, [2]int{e.Fault, int(e.Count)})
 		}
 	}
-	require.Equal(t, [][2]int{{again.Number, 0}, {kill.Number, 1}, {first.Number, 1}}, ends)
+	require.Equal(t, [][2]int{{again.Number, 0}, {kill.Number, 1}, {first.Number, 1}, {later.Number, 1}}, ends)
 }
 
 // The error may be the only sign that the node has crashed.

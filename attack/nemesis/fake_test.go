@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 )
@@ -17,8 +18,12 @@ type fake struct {
 	nodes        int
 	down, paused map[uint64]bool
 	clientPaused bool
-	rules        map[relay.Link]relay.Rule
-	effects      map[relay.Link]relay.Effects
+	broken       map[uint64]bool
+	// offset is that of the clock that was last shifted.
+	offset  time.Duration
+	reads   int64
+	rules   map[relay.Link]relay.Rule
+	effects map[relay.Link]relay.Effects
 	// idle is set if there is no traffic, no data, and no client that can be paused.
 	idle bool
 	// before is called at the start of each operation, and may make it fail.
@@ -27,13 +32,15 @@ type fake struct {
 }
 
 func newFake(nodes int) *fake {
-	return &fake{nodes: nodes, down: map[uint64]bool{}, paused: map[uint64]bool{}, effects: map[relay.Link]relay.Effects{}}
+	return &fake{nodes: nodes, down: map[uint64]bool{}, paused: map[uint64]bool{}, broken: map[uint64]bool{}, effects: map[relay.Link]relay.Effects{}}
 }
 
-func (f *fake) target() Target { return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f} }
+func (f *fake) target() Target {
+	return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f, DiskErrors: f, Clocks: f}
+}
 
 func (f *fake) healthy() bool {
-	return len(f.down) == 0 && len(f.paused) == 0 && len(f.rules) == 0 && !f.clientPaused
+	return len(f.down) == 0 && len(f.paused) == 0 && len(f.rules) == 0 && !f.clientPaused && len(f.broken) == 0 && f.offset == 0
 }
 
 func (f *fake) call(op string, id uint64, down bool) error {
@@ -126,10 +133,61 @@ func (f *fake) Effects(links ...relay.Link) (sum relay.Effects) {
 
 func (f *fake) LosePower(_ context.Context, ids ...uint64) (losses []process.PowerLoss, err error) {
 	for _, id := range ids {
-		losses = append(losses, process.PowerLoss{Node: id, Killed: !f.down[id], Writes: f.amount(), LostBytes: f.amount(), LostFiles: []string{"wal"}})
+		losses = append(losses, process.PowerLoss{Node: id, Killed: !f.down[id], Writes: f.amount(), LostBytes: f.amount(), LostFiles: []string{"wal"}, Undone: []string{"wal is shorter"}})
 		f.exit(id)
 	}
 	return losses, f.call("power", ids[0], true)
+}
+
+func (f *fake) BreakDisk(id uint64, failure disk.Failure) {
+	f.broken[id], f.calls = true, append(f.calls, fmt.Sprint("break ", id, " ", failure))
+}
+
+func (f *fake) RepairDisk(id uint64) int {
+	if !f.broken[id] {
+		return 0
+	}
+	delete(f.broken, id)
+	f.calls = append(f.calls, fmt.Sprint("repair ", id))
+	return int(f.amount())
+}
+
+func (f *fake) ShiftClock(_ uint64, offset time.Duration) int64 {
+	if f.offset != 0 {
+		f.reads += f.amount()
+	}
+	f.offset = offset
+	return f.reads
+}
+
+// crashing is a fake whose nodes take a while to serve after each start.
+type crashing struct {
+	*fake
+	recovery time.Duration
+	started  time.Time
+}
+
+func (c *crashing) Start(ctx context.Context, id uint64) error {
+	c.started = time.Now()
+	return c.fake.Start(ctx, id)
+}
+
+func (c *crashing) Serving() []uint64 {
+	if time.Since(c.started) < c.recovery {
+		return nil
+	}
+	return c.Running()
+}
+
+func (c *crashing) ArmStart(_ uint64, aim disk.Aim) {
+	c.calls = append(c.calls, fmt.Sprint("arm ", aim))
+}
+
+func (c *crashing) AwaitCrashPoint(_ context.Context, aim disk.Aim, _ ...uint64) string {
+	if (aim == disk.Kill || aim == disk.PowerLoss) && len(c.Serving()) == 0 {
+		c.calls = append(c.calls, "too early")
+	}
+	return "sync wal"
 }
 
 func (f *fake) Wipe(_ context.Context, id uint64) (int, error) {

@@ -15,7 +15,37 @@ const (
 	Wipe        Kind = "wipe"
 	Corrupt     Kind = "corrupt"
 	PauseClient Kind = "pause-client"
+	SyncError   Kind = "sync-error"
+	FullDisk    Kind = "full-disk"
+	Clock       Kind = "clock"
 )
+
+// Kinds returns all kinds of faults.
+func Kinds() []Kind {
+	return []Kind{Kill, Pause, Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock}
+}
+
+// damages reports whether faults of the kind destroy data that was synced.
+func (k Kind) damages() bool { return k == Wipe || k == Corrupt }
+
+func (k Kind) crashes() bool { return k == Kill || k == PowerLoss }
+
+func (k Kind) failsDisk() bool { return k == SyncError || k == FullDisk }
+
+// CutsPower reports whether faults of the kind are a power loss, or end with one.
+func (k Kind) CutsPower() bool { return k == PowerLoss || k.failsDisk() }
+
+// track names the faults that never overlap with those of the kind. All faults that can take a node
+// down share a track (NEMESIS-2).
+func (k Kind) track() Kind {
+	switch k {
+	case Partition, Delay:
+		return Partition
+	case Clock, PauseClient:
+		return k
+	}
+	return Kill
+}
 
 // Fault is a fault that a test asks for. It is injected repeatedly. Only Kind is required.
 type Fault struct {
@@ -27,6 +57,8 @@ type Fault struct {
 	For time.Duration `yaml:"for"`
 	// Delay is the latency that the kind Delay adds in each direction.
 	Delay time.Duration `yaml:"delay"`
+	// Offset is how far the kind Clock shifts the clock. By default its size and its sign vary.
+	Offset time.Duration `yaml:"offset"`
 }
 
 // Plan describes the faults of a run.
@@ -43,4 +75,11 @@ type Plan struct {
 	// Messages is set if the network carries messages rather than connections. A partition then
 	// drops them, instead of alternating between stalls and resets.
 	Messages bool
+	// Overlap gives the faults of the network, the nodes, the clocks and the clients a schedule
+	// each. A plan that destroys data has one schedule anyway, since a cluster that has lost a copy
+	// need not survive a second fault.
+	Overlap bool
+	// Series turns a crash of all nodes into a series of crashes, unless its fault has a duration.
+	// Nobody is left to notice how long the nodes are down. It needs Target.Crashes.
+	Series bool
 }

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/course"
@@ -36,12 +39,16 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	if err := cmp.Or(p.Validate(), p.Check(t)); err != nil {
 		return &Report{Err: err}
 	}
-	next, stop := iter.Pull(p.Steps())
-	defer stop()
-	in := &injector{plan: p, target: t, x: NewExecutor(t, c), log: log, next: next}
-	in.x.StopOnError, in.x.IgnoreExits = true, true
-	in.scheduleNext()
-	in.x.Run(ctx, p.For)
+	in := &injector{plan: p, target: t, x: NewExecutor(t, c), log: log}
+	in.x.IgnoreExits = true
+	in.lasts, in.stop = context.WithTimeout(ctx, p.For)
+	defer in.stop()
+	var schedules sync.WaitGroup
+	for _, steps := range p.Schedules() {
+		schedules.Go(func() { in.play(ctx, steps) })
+	}
+	schedules.Wait()
+	<-in.lasts.Done()
 	in.x.Heal(ctx)
 	in.restartExited(ctx)
 
@@ -85,6 +92,12 @@ func (k Kind) effect() string {
 		return "it counts only if it kills a node that has written to its data directory"
 	case Wipe, Corrupt:
 		return "it counts only if a running node has files in its data directory"
+	case SyncError:
+		return "it counts only if a node syncs a file in its data directory"
+	case FullDisk:
+		return "it counts only if a node creates or extends a file in its data directory"
+	case Clock:
+		return "it counts only if a node reads its wall clock"
 	case PauseClient:
 		return "it counts only if a client gets to a point at which it can be paused"
 	}
@@ -97,9 +110,12 @@ type injector struct {
 	target Target
 	x      *Executor
 	log    func(string)
-	next   func() (Step, bool)
+	// lasts ends with the time for faults, or with the first error. It only cuts waits short: a
+	// fault is carried out and undone with the context of the run.
+	lasts context.Context
+	stop  context.CancelFunc
 	// sawLeader is set once Target.Leader has named a node.
-	sawLeader bool
+	sawLeader atomic.Bool
 }
 
 func (in *injector) logf(k Kind, format string, args ...any) {
@@ -108,48 +124,72 @@ func (in *injector) logf(k Kind, format string, args ...any) {
 	}
 }
 
-// scheduleNext schedules the next step. If the previous step ended late, half of the quiet period
-// may be used to catch up.
-func (in *injector) scheduleNext() {
-	if s, ok := in.next(); ok {
-		in.x.At(max(s.At, in.x.Elapsed()+s.Quiet/2), func(ctx context.Context) { in.begin(ctx, s) })
+// wait waits for a duration, and reports whether the faults go on.
+func (in *injector) wait(d time.Duration) bool {
+	if len(in.x.Errors()) > 0 {
+		in.stop()
+	}
+	return sleep.For(in.lasts, d)
+}
+
+// play carries out one schedule. If a step has ended late, half of the next quiet period may be used
+// to catch up.
+func (in *injector) play(ctx context.Context, steps iter.Seq[Step]) {
+	defer in.wait(0)
+	for s := range steps {
+		switch {
+		case !in.wait(max(s.At-in.x.Elapsed(), s.Quiet/2)):
+			return
+		case s.Leader && !in.aimAtLeader(in.lasts, &s):
+		case s.Kind.crashes():
+			in.crash(ctx, s)
+		default:
+			in.inject(ctx, s)
+		}
 	}
 }
 
-// searchTime returns how long a step may wait for its target.
-func (in *injector) searchTime() time.Duration { return min(searchTime, in.plan.For-in.x.Elapsed()) }
-
-func (in *injector) begin(ctx context.Context, s Step) {
-	if s.Leader && !in.aimAtLeader(ctx, &s) {
-		in.scheduleNext()
-		return
-	}
+func (in *injector) begin(s Step) *Active {
 	var targets []int
 	for _, id := range s.Nodes {
 		targets = append(targets, int(id))
 	}
-	a := in.x.Begin(string(s.Kind), targets)
-	client := 0
-	if s.Kind == PauseClient {
-		if client = in.x.PauseClient(ctx, a, in.searchTime()); client != 0 {
+	return in.x.Begin(string(s.Kind), targets)
+}
+
+// end undoes a fault, and counts it for its step. client is the one that it has paused, or 0.
+func (in *injector) end(ctx context.Context, a *Active, s Step, client int) {
+	in.x.End(ctx, a)
+	if a.Effects > 0 && s.Kind == in.plan.Faults[s.Fault].Kind {
+		in.x.Count(in.plan.Counter(s.Fault), 1)
+	}
+	if ctx.Err() == nil && len(in.x.Errors()) == 0 && !s.Series {
+		in.logf(s.Kind, "%s", describeEnd(a, client))
+	}
+}
+
+// inject carries out a step that is no crash. The fault gets its full duration, however long it
+// took to begin.
+func (in *injector) inject(ctx context.Context, s Step) {
+	a, client := in.begin(s), 0
+	switch s.Kind {
+	case PauseClient:
+		if client = in.x.PauseClient(in.lasts, a, searchTime); client != 0 {
 			in.logf(s.Kind, "client %d is paused", client)
 		}
-	} else {
-		in.apply(ctx, a, s)
+		in.wait(s.For)
+	case Clock:
+		in.logf(s.Kind, "%s", in.plan.describe(s))
+		shifted, cancel := context.WithTimeout(in.lasts, s.For)
+		defer cancel()
+		a.Effects = ShiftClocks(shifted, in.target.Clocks, s.Offset, s.Flicker, s.Nodes...)
+	case SyncError, FullDisk:
+		in.failDisks(ctx, a, s)
+	default:
+		in.apply(ctx, a, s, "")
+		in.wait(s.For)
 	}
-	a.Ended = func(ctx context.Context) {
-		if a.Effects > 0 {
-			in.x.Count(in.plan.Counter(s.Fault), 1)
-		}
-		if ctx.Err() == nil && len(in.x.Errors()) == 0 {
-			in.logf(s.Kind, "%s", describeEnd(a, client))
-		}
-	}
-	// The fault gets its full duration, however long it took to begin.
-	in.x.At(in.x.Elapsed()+s.For, func(ctx context.Context) {
-		in.x.End(ctx, a)
-		in.scheduleNext()
-	})
+	in.end(ctx, a, s, client)
 }
 
 // aimAtLeader replaces the nodes of a step with the leader. It reports whether the step can begin.
@@ -165,12 +205,13 @@ func (in *injector) aimAtLeader(ctx context.Context, s *Step) bool {
 	case id > uint64(in.plan.Nodes):
 		return in.x.Try("finding the leader", fmt.Errorf("there is no node %d", id))
 	case id != 0:
-		in.sawLeader, s.Nodes = true, []uint64{id}
+		in.sawLeader.Store(true)
+		s.Nodes = []uint64{id}
 		in.logf(s.Kind, "the leader is node %d", id)
 	case len(s.Nodes) > 0 && err != nil:
 		in.logf(s.Kind, "choosing a node at random, because the leader was not found: %v", err)
 	case len(s.Nodes) > 0:
-	case err != nil && !in.sawLeader:
+	case err != nil && !in.sawLeader.Load():
 		// A query that has worked before probably fails because of the faults.
 		in.x.Try("finding the leader", err)
 	default:
@@ -182,7 +223,7 @@ func (in *injector) aimAtLeader(ctx context.Context, s *Step) bool {
 // findLeader queries the leader, repeatedly if insist is set. Without a leader it returns 0, and
 // the error of the last query that was not cut short.
 func (in *injector) findLeader(ctx context.Context, insist bool) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, in.searchTime())
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	var last error
 	for {
@@ -199,8 +240,8 @@ func (in *injector) findLeader(ctx context.Context, insist bool) (uint64, error)
 	}
 }
 
-// apply carries out a step that has nodes, and logs what it did.
-func (in *injector) apply(ctx context.Context, a *Active, s Step) {
+// apply begins a step that has nodes, and logs what it did. site is where a crash has stopped them.
+func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 	var details []string
 	switch s.Kind {
 	case Partition, Delay:
@@ -210,11 +251,7 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step) {
 	case Pause:
 		in.x.Pause(ctx, a, s.Nodes...)
 	case PowerLoss:
-		for _, loss := range in.x.LosePower(ctx, a, s.Nodes...) {
-			if loss.LostBytes > 0 {
-				details = append(details, fmt.Sprintf("node %d lost %d unsynced bytes of %s", loss.Node, loss.LostBytes, someOf(loss.LostFiles)))
-			}
-		}
+		details = describeLosses(in.x.LosePower(ctx, a, s.Nodes...))
 	case Wipe:
 		for _, id := range s.Nodes {
 			if files := in.x.Wipe(ctx, a, id); files == 1 {
@@ -238,8 +275,12 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step) {
 		}
 		s.Nodes = hit
 	}
-	if len(s.Nodes) > 0 {
-		in.logf(s.Kind, "%s", in.plan.describe(s))
+	series := s.Series
+	if s.Series = false; len(s.Nodes) > 0 {
+		details = slices.Insert(details, 0, strings.TrimSuffix(in.plan.describe(s)+" at "+site, " at "))
+	}
+	if series {
+		details = []string{strings.Join(details, "; ")}
 	}
 	for _, line := range details {
 		in.logf(s.Kind, "%s", line)

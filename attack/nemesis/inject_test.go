@@ -3,7 +3,9 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/attack/course"
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -87,7 +90,7 @@ func (n unusedNetwork) Unused() bool { return true }
 
 // NEMESIS-4.
 func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
-	for _, kind := range []Kind{Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient} {
+	for _, kind := range []Kind{Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock} {
 		f := newFake(3)
 		f.idle = true
 		p, target := once(Fault{Kind: Kill}, Fault{Kind: kind}), f.target()
@@ -163,7 +166,7 @@ func TestCancellationReturnsAtOnce(t *testing.T) {
 		require.NoError(t, got.Err, kind)
 		require.Equal(t, during, got.took, kind)
 		require.Equal(t, verdict.Unknown, got.outcome(), kind)
-		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
+		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient, Clock}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
 	}
 }
 
@@ -221,5 +224,53 @@ func TestSlowTargetKeepsFaultsApart(t *testing.T) {
 	for i := 1; i < len(got.events)-3; i += 2 {
 		require.EqualValues(t, 7*time.Second, got.events[i].At-got.events[i-1].At)
 		require.GreaterOrEqual(t, time.Duration(got.events[i+1].At-got.events[i].At), 750*time.Millisecond)
+	}
+}
+
+func TestASeriesCrashesAsFastAsTheNodeRecovers(t *testing.T) {
+	for recovery, least := range map[time.Duration]int{100 * time.Millisecond: 30, 3 * time.Second: 2} {
+		c := &crashing{fake: newFake(1), recovery: recovery}
+		p := Plan{Nodes: 1, For: 15 * time.Second, Series: true, Seed: 1, Faults: []Fault{{Kind: Kill}, {Kind: PowerLoss}}}
+		got := play(t, p, Target{Nodes: c, Power: c, Crashes: c}, time.Hour)
+		require.NoError(t, got.Err)
+		require.True(t, c.healthy())
+		require.GreaterOrEqual(t, got.Case.Evidence.Count(p.Counter(1)), int64(least))
+		calls := strings.Join(c.calls, ", ")
+		require.NotContains(t, calls, "too early", "a node gets to serve between two crashes")
+		if least > 2 {
+			require.Contains(t, calls, fmt.Sprintf("kill 1, arm %d, start 1, power 1", disk.PowerLossAtFirstSync))
+			require.Contains(t, calls, fmt.Sprintf("power 1, arm %d, start 1, power 1", disk.PowerLossAtStart))
+			require.Contains(t, got.log, "power-loss: node 1 is without power at sync wal; node 1 lost 7 unsynced bytes of wal")
+		}
+	}
+}
+
+func TestDiskErrorsEndWithAPowerLoss(t *testing.T) {
+	for kind, want := range map[Kind]string{
+		SyncError: "break 1 1, repair 1, power 1, start 1, break 1 1, repair 1, power 1, start 1, break 1 2, power 1, repair 1, start 1",
+		FullDisk:  "break 1 3, repair 1, power 1, start 1, break 1 3, repair 1, power 1, start 1, break 1 3, kill 1, start 1, repair 1, power 1, start 1",
+	} {
+		f := newFake(1)
+		p := Plan{Nodes: 1, For: 38 * time.Second, Quiet: 2 * time.Second, Faults: []Fault{{Kind: kind, For: 10 * time.Second}}}
+		require.NoError(t, play(t, p, f.target(), time.Hour).Err)
+		require.Equal(t, want, strings.Join(f.calls, ", "))
+	}
+}
+
+// NEMESIS-2, NEMESIS-5.
+func TestFaultsOfDifferentPartsOverlapUnlessDataIsDestroyed(t *testing.T) {
+	for last, most := range map[Kind]int{Pause: 3, Wipe: 1} {
+		f := newFake(3)
+		p := Plan{Nodes: 3, Tolerates: 1, For: time.Minute, Overlap: true, Faults: []Fault{{Kind: Kill}, {Kind: Partition}, {Kind: Clock}, {Kind: last}}}
+		got := play(t, p, f.target(), time.Hour)
+		require.NoError(t, got.Err)
+		require.Equal(t, verdict.Pass, got.outcome())
+		require.True(t, f.healthy())
+		active, peak := 0, 0
+		for _, e := range got.events {
+			active += map[events.Kind]int{events.Fault: 1, events.FaultEnd: -1}[e.Kind]
+			peak = max(peak, active)
+		}
+		require.Equal(t, most, peak)
 	}
 }

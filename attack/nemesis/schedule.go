@@ -3,6 +3,7 @@ package nemesis
 import (
 	"cmp"
 	"iter"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -20,6 +21,13 @@ const (
 	// By default the latency of a Delay is between lowLatency and highLatency.
 	lowLatency  = 20 * time.Millisecond
 	highLatency = 200 * time.Millisecond
+	// By default the offset of a Clock is between lowOffset and highOffset.
+	lowOffset  = 100 * time.Millisecond
+	highOffset = 5 * time.Minute
+	// A single node has no peer to wait for, so its crashes and disk errors come after singleQuiet,
+	// and its disk errors last about as long. The same goes for its kills if there are power losses,
+	// which can leave the same states and more.
+	singleQuiet = 500 * time.Millisecond
 )
 
 // Step is one injection of a fault.
@@ -42,44 +50,89 @@ type Step struct {
 	Delay time.Duration
 	// Seed chooses the damage of a Corrupt.
 	Seed uint64
+	// Series is set if a crash is repeated for the whole duration, as fast as the nodes recover.
+	Series bool
+	// Offset is the shift of a Clock, and Flicker is set if the clock keeps jumping back and forth.
+	Offset  time.Duration
+	Flicker bool
+	// Severe is set if a SyncError fails all syncs instead of one, or if the nodes have to recover
+	// from a kill during a FullDisk.
+	Severe bool
+}
+
+// tracks returns the indexes of the faults in each schedule.
+func (p Plan) tracks() (tracks [][]int) {
+	overlap := p.Overlap && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind.damages() })
+	for i, f := range p.Faults {
+		at := slices.IndexFunc(tracks, func(t []int) bool { return !overlap || p.Faults[t[0]].Kind.track() == f.Kind.track() })
+		if at < 0 {
+			at, tracks = len(tracks), append(tracks, nil)
+		}
+		tracks[at] = append(tracks[at], i)
+	}
+	return tracks
 }
 
 // needed returns the shortest time in which each fault can be injected once.
-func (p Plan) needed() (sum time.Duration) {
-	for _, f := range p.Faults {
-		sum += cmp.Or(p.Quiet, shortest) + cmp.Or(f.For, shortest)
+func (p Plan) needed() (longest time.Duration) {
+	for _, track := range p.tracks() {
+		longest = max(longest, p.neededBy(track))
+	}
+	return longest
+}
+
+func (p Plan) neededBy(track []int) (sum time.Duration) {
+	for _, i := range track {
+		sum += cmp.Or(p.Quiet, shortest) + cmp.Or(p.Faults[i].For, shortest)
 	}
 	return sum
 }
 
-// Steps returns the schedule (NEMESIS-1): the faults in the order in which they are listed, and
-// then in shuffled rounds while they fit. An invalid plan has no steps.
-func (p Plan) Steps() iter.Seq[Step] {
-	return func(yield func(Step) bool) {
-		if len(p.Faults) == 0 || p.Validate() != nil {
-			return
-		}
-		s := newScheduler(p)
-		var now time.Duration
-		for round := s.firstRound(); ; round = s.laterRound() {
-			for _, step := range round {
-				step.At = now + step.Quiet
-				if left := p.For - step.At; p.Faults[step.Fault].For == 0 && left >= s.scaled(shortFault) {
-					step.For = min(step.For, left)
-				}
-				now = step.At + step.For
-				if now > p.For || !yield(step) {
-					return
+// Schedules returns the schedules that run side by side (NEMESIS-1). Each has its faults in the
+// order in which they are listed, and then in shuffled rounds while they fit. An invalid plan has
+// none.
+func (p Plan) Schedules() (all []iter.Seq[Step]) {
+	if p.Validate() != nil {
+		return nil
+	}
+	for _, track := range p.tracks() {
+		all = append(all, func(yield func(Step) bool) {
+			s := newScheduler(p, track)
+			var now time.Duration
+			for round := s.firstRound(); ; round = s.laterRound() {
+				for _, step := range round {
+					step.At = now + step.Quiet
+					if left := p.For - step.At; p.Faults[step.Fault].For == 0 && left >= s.scaled(shortFault) {
+						step.For = min(step.For, left)
+					}
+					now = step.At + step.For
+					if now > p.For || !yield(step) {
+						return
+					}
 				}
 			}
-		}
+		})
 	}
+	return all
 }
 
-// scheduler draws the steps of a valid plan.
+// Calm returns the time before the first fault.
+func (p Plan) Calm() time.Duration {
+	calm := p.For
+	for _, steps := range p.Schedules() {
+		for s := range steps {
+			calm = min(calm, s.At)
+			break
+		}
+	}
+	return calm
+}
+
+// scheduler draws the steps of one track of a valid plan.
 type scheduler struct {
-	plan Plan
-	rand *rand.Rand
+	plan  Plan
+	track []int
+	rand  *rand.Rand
 	// victims is the order in which wipes and corruptions choose nodes. It is the same throughout
 	// the run, because the cluster may never repair the damage (NEMESIS-2).
 	victims []uint64
@@ -89,9 +142,9 @@ type scheduler struct {
 	unused [][]selection
 }
 
-func newScheduler(p Plan) *scheduler {
+func newScheduler(p Plan, track []int) *scheduler {
 	s := &scheduler{
-		plan: p, rand: rand.New(rand.NewPCG(p.Seed, 0x6e656d65736973)),
+		plan: p, track: track, rand: rand.New(rand.NewPCG(p.Seed, 0x6e656d65736973+uint64(track[0]))),
 		drawn: make([]int, len(p.Faults)), unused: make([][]selection, len(p.Faults)),
 	}
 	s.victims = shuffled(s.rand, nodeIDs(p.Nodes))
@@ -117,8 +170,8 @@ func (s *scheduler) between(low, high time.Duration) time.Duration {
 func (s *scheduler) firstRound() (round []Step) {
 	p := s.plan
 	var total time.Duration
-	for i := range p.Faults {
-		round = append(round, s.draw(i))
+	for i, fault := range s.track {
+		round = append(round, s.draw(fault))
 		total += round[i].Quiet + round[i].For
 	}
 	available := p.For - p.For/10
@@ -126,23 +179,23 @@ func (s *scheduler) firstRound() (round []Step) {
 		return round
 	}
 	var excess time.Duration
-	for i, step := range round {
-		excess += max(0, step.Quiet-cmp.Or(p.Quiet, shortest)) + step.For - cmp.Or(p.Faults[i].For, shortest)
+	for _, step := range round {
+		excess += max(0, step.Quiet-cmp.Or(p.Quiet, shortest)) + step.For - cmp.Or(p.Faults[step.Fault].For, shortest)
 	}
-	keep := min(1, max(0, float64(available-p.needed()))/float64(max(1, excess)))
+	keep := min(1, max(0, float64(available-p.neededBy(s.track)))/float64(max(1, excess)))
 	shrink := func(d, least time.Duration) time.Duration {
 		return min(d, least+time.Duration(float64(max(0, d-least))*keep).Truncate(time.Millisecond))
 	}
 	for i, step := range round {
 		round[i].Quiet = shrink(step.Quiet, cmp.Or(p.Quiet, shortest))
-		round[i].For = shrink(step.For, cmp.Or(p.Faults[i].For, shortest))
+		round[i].For = shrink(step.For, cmp.Or(p.Faults[step.Fault].For, shortest))
 	}
 	return round
 }
 
 func (s *scheduler) laterRound() (round []Step) {
-	for _, i := range s.rand.Perm(len(s.plan.Faults)) {
-		round = append(round, s.draw(i))
+	for _, i := range s.rand.Perm(len(s.track)) {
+		round = append(round, s.draw(s.track[i]))
 	}
 	return round
 }
@@ -163,12 +216,48 @@ func (s *scheduler) draw(i int) Step {
 		step.Delay = cmp.Or(f.Delay, s.between(lowLatency, highLatency))
 	case Corrupt:
 		step.Seed = s.rand.Uint64()
+	case SyncError, FullDisk:
+		step.Severe = s.drawn[i]%3 == 2
+	case Clock:
+		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in turn.
+		size := float64(lowOffset) * math.Pow(float64(highOffset/lowOffset), s.rand.Float64())
+		step.Offset, step.Flicker = time.Duration(size).Round(time.Millisecond), s.drawn[i]%3 == 2 && f.Offset == 0
+		if s.drawn[i]%2 == 0 {
+			step.Offset = -step.Offset
+		}
+		step.Offset = cmp.Or(f.Offset, step.Offset)
 	}
 	if f.Kind != PauseClient {
 		s.aim(&step, s.nextSelection(i))
 	}
+	if s.plan.Series {
+		s.hasten(&step)
+	}
 	s.drawn[i]++
 	return step
+}
+
+// hasten makes room for more crashes in a step, as far as the plan leaves its times open.
+func (s *scheduler) hasten(step *Step) {
+	p, open := s.plan, s.plan.Faults[step.Fault].For == 0
+	if step.Series = open && step.Kind.crashes() && len(step.Nodes) == p.Nodes; step.Series {
+		step.For = s.between(s.scaled(longFault*2/3), s.scaled(longFault))
+	}
+	if p.Nodes > 1 || !step.Kind.crashes() && !step.Kind.failsDisk() {
+		return
+	}
+	// The first life stays long, so that the node gets to its rarer calls.
+	if first := step.Fault == s.track[0] && s.drawn[step.Fault] == 0; p.Quiet == 0 && !first {
+		step.Quiet = min(step.Quiet, singleQuiet)
+	}
+	if open && (step.Kind.failsDisk() || step.Kind == Kill && p.losesPowerAnywhere()) {
+		step.For = min(step.For, s.between(singleQuiet, 2*singleQuiet))
+	}
+}
+
+// losesPowerAnywhere reports whether the plan has a power loss that is not limited to some nodes.
+func (p Plan) losesPowerAnywhere() bool {
+	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == PowerLoss && f.Nodes == "" })
 }
 
 func (s *scheduler) nextSelection(i int) selection {

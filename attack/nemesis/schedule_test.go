@@ -20,7 +20,7 @@ func randomPlan(seed uint64) Plan {
 		return time.Duration(r.IntN(2)) * (100*time.Millisecond + time.Duration(r.Int64N(int64(limit))))
 	}
 	p := Plan{Nodes: 1 + r.IntN(7), HasLeader: r.IntN(2) == 0, Quiet: sometimes(5 * time.Second), Seed: seed}
-	p.Tolerates = r.IntN(p.Nodes)
+	p.Tolerates, p.Overlap, p.Series = r.IntN(p.Nodes), r.IntN(2) == 0, r.IntN(2) == 0
 	for n := 1 + r.IntN(8); len(p.Faults) < n; {
 		f := Fault{Kind: Kinds()[r.IntN(len(Kinds()))], For: sometimes(8 * time.Second)}
 		if p.validateFault(f) == nil {
@@ -36,42 +36,44 @@ func TestSchedulesKeepTheirInvariants(t *testing.T) {
 	for seed := range uint64(1000) {
 		p := randomPlan(seed)
 		require.NoError(t, p.Validate(), "seed %d", seed)
-		steps := slices.Collect(p.Steps())
-		require.Equal(t, steps, slices.Collect(p.Steps()), "seed %d", seed)
-		require.GreaterOrEqual(t, len(steps), len(p.Faults), "seed %d", seed)
-		var end time.Duration
 		times, damaged := make([]int, len(p.Faults)), map[uint64]bool{}
-		for i, s := range steps {
-			check := func(ok bool, what string) {
-				if !ok {
-					t.Fatalf("seed %d, step %d: %s\n%+v\n%s", seed, i, what, p, p.Describe())
+		for k, schedule := range p.Schedules() {
+			steps := slices.Collect(schedule)
+			require.Equal(t, steps, slices.Collect(p.Schedules()[k]), "seed %d", seed)
+			var end time.Duration
+			for i, s := range steps {
+				check := func(ok bool, what string) {
+					if !ok {
+						t.Fatalf("seed %d, step %d: %s\n%+v\n%s", seed, i, what, p, p.Describe())
+					}
 				}
-			}
-			f := p.Faults[s.Fault]
-			check(times[s.Fault] == i/len(p.Faults), "each fault comes once in a round")
-			check(s.Quiet > 0 && s.At == end+s.Quiet, "a quiet period comes first")
-			check(s.For == f.For || f.For == 0 && s.For >= shortest && s.For <= longFault, "the duration is as listed")
-			end = s.At + s.For
-			check(end <= p.For, "the fault ends in time")
-			check(s.Reset == (s.Kind == Partition && times[s.Fault]%2 == 1), "partitions alternate")
-			check(!s.Leader || p.HasLeader, "the leader can be found")
-			check((len(s.Nodes) == 0) == (s.Kind == PauseClient), "nodes are selected")
-			switch {
-			case s.Kind == PowerLoss:
-				check(times[s.Fault] > 0 || len(s.Nodes) == p.Nodes, "the first power loss hits all nodes")
-			case s.Bridge != 0:
-				check(!slices.Contains(s.Nodes, s.Bridge) && len(s.others(p.Nodes)) > 0, "a bridge has two sides")
-			default:
-				check(len(s.Nodes) <= max(1, p.Tolerates), "the cluster tolerates the fault")
-			}
-			if s.Kind.damages() {
-				for _, id := range s.Nodes {
-					damaged[id] = true
+				f := p.Faults[s.Fault]
+				check(times[s.Fault] == i/len(p.tracks()[k]), "each fault comes once in a round")
+				check(s.Quiet > 0 && s.At == end+s.Quiet, "a quiet period comes first")
+				check(s.For == f.For || f.For == 0 && s.For >= shortest && s.For <= longFault, "the duration is as listed")
+				end = s.At + s.For
+				check(end <= p.For, "the fault ends in time")
+				check(s.Reset == (s.Kind == Partition && times[s.Fault]%2 == 1), "partitions alternate")
+				check(!s.Leader || p.HasLeader, "the leader can be found")
+				check((len(s.Nodes) == 0) == (s.Kind == PauseClient), "nodes are selected")
+				switch {
+				case s.Kind.CutsPower():
+					check(times[s.Fault] > 0 || len(s.Nodes) == p.Nodes, "the first power loss hits all nodes")
+				case s.Bridge != 0:
+					check(!slices.Contains(s.Nodes, s.Bridge) && len(s.others(p.Nodes)) > 0, "a bridge has two sides")
+				default:
+					check(len(s.Nodes) <= max(1, p.Tolerates), "the cluster tolerates the fault")
 				}
-				check(!s.Leader && len(damaged) <= p.Tolerates, "the cluster tolerates all damage together")
+				if s.Kind.damages() {
+					for _, id := range s.Nodes {
+						damaged[id] = true
+					}
+					check(!s.Leader && len(damaged) <= p.Tolerates, "the cluster tolerates all damage together")
+				}
+				times[s.Fault]++
 			}
-			times[s.Fault]++
 		}
+		require.NotContains(t, times, 0, "seed %d: each fault is injected", seed)
 	}
 }
 
@@ -89,7 +91,7 @@ func TestSelections(t *testing.T) {
 	for nodes, want := range map[string]int{"one": 1, "minority": 2, "majority": 4, "all": 6, "leader": 0, "6, 1,2": 3} {
 		p := Plan{Nodes: 6, HasLeader: true, For: time.Minute, Faults: []Fault{{Kind: Kill, Nodes: nodes}}}
 		require.NoError(t, p.Validate())
-		for s := range p.Steps() {
+		for s := range p.Schedules()[0] {
 			require.Len(t, s.Nodes, want, nodes)
 			require.Equal(t, nodes == "leader", s.Leader)
 		}
@@ -123,6 +125,8 @@ func TestMistakesNameTheirSetting(t *testing.T) {
 		{3, Fault{Kind: Kill, For: 1<<63 - 1}, "faults.1.for", "between 1ms and"},
 		{3, Fault{Kind: Kill, For: time.Minute}, "for", "needs at least 1m0.75s"},
 		{3, Fault{Kind: Kill, Delay: time.Second}, "faults.1.delay", "use for"},
+		{3, Fault{Kind: Kill, Offset: time.Second}, "faults.1.offset", `only the fault "clock"`},
+		{3, Fault{Kind: Clock, Offset: -1 << 63}, "faults.1.offset", "must be within"},
 		{3, Fault{Kind: Delay, Delay: 50}, "faults.1.delay", "but is 50ns"},
 		{3, Fault{Kind: Kill, Nodes: "majorty"}, "faults.1.nodes", `did you mean "majority"?`},
 		{3, Fault{Kind: Kill, Nodes: "1,"}, "faults.1.nodes", "IDs such as"},
@@ -140,7 +144,7 @@ func TestMistakesNameTheirSetting(t *testing.T) {
 		require.ErrorAs(t, p.Validate(), &err, c.says)
 		require.Equal(t, c.path, strings.Join(err.Path, "."), c.says)
 		require.ErrorContains(t, err, c.says)
-		require.Empty(t, slices.Collect(p.Steps()))
+		require.Empty(t, p.Schedules())
 	}
 	for _, kind := range Kinds() {
 		p := once(Fault{Kind: kind})

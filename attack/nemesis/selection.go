@@ -74,7 +74,7 @@ func (p Plan) defaultSelections(k Kind) (out []selection) {
 			out = append(out, selection{shape: s})
 		}
 	}
-	add(all, k == PowerLoss)
+	add(all, k.CutsPower())
 	add(leader, p.HasLeader && p.Nodes > 1 && !k.damages())
 	add(one, true)
 	add(tolerated, p.Tolerates > 1)

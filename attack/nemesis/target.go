@@ -2,7 +2,9 @@ package nemesis
 
 import (
 	"context"
+	"time"
 
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 )
@@ -40,9 +42,34 @@ type IdleNetwork interface {
 
 // Power is the power supply of the nodes.
 type Power interface {
-	// LosePower kills those of the nodes that run, all at once, and rolls the files of all of them
-	// back to their last sync. Even with an error, the result lists the nodes that were killed.
+	// LosePower kills those of the nodes that run, all at once, and leaves the files of all of them
+	// as a power loss may. Even with an error, the result lists the nodes that were killed.
 	LosePower(ctx context.Context, ids ...uint64) ([]process.PowerLoss, error)
+}
+
+// Crashes chooses the moments at which nodes crash.
+type Crashes interface {
+	// AwaitCrashPoint waits until one of the nodes has stopped at a crash point, or has taken too
+	// long to reach one. It returns the site, or "". A kill or a power loss must follow.
+	AwaitCrashPoint(ctx context.Context, aim disk.Aim, ids ...uint64) (site string)
+	// ArmStart makes the next start of a node that is down stop at a crash point.
+	ArmStart(id uint64, aim disk.Aim)
+	// Serving returns the nodes that have served a client since their last start.
+	Serving() []uint64
+}
+
+// DiskErrors makes the calls of nodes on their files fail.
+type DiskErrors interface {
+	BreakDisk(id uint64, f disk.Failure)
+	// RepairDisk ends BreakDisk, and returns the number of calls that have failed.
+	RepairDisk(id uint64) (failed int)
+}
+
+// Clocks are the wall clocks of the nodes.
+type Clocks interface {
+	// ShiftClock sets the distance of a node's clock from the true time. It returns how often the
+	// node has read a shifted clock so far.
+	ShiftClock(id uint64, offset time.Duration) (reads int64)
 }
 
 // Disks are the data directories of the nodes. The node must be down.
@@ -64,11 +91,14 @@ type Clients interface {
 
 // Target is what faults are applied to. A part is nil if the system does not have it.
 type Target struct {
-	Nodes   Nodes
-	Network Network
-	Power   Power
-	Disks   Disks
-	Clients Clients
+	Nodes      Nodes
+	Network    Network
+	Power      Power
+	Disks      Disks
+	Clients    Clients
+	Crashes    Crashes
+	DiskErrors DiskErrors
+	Clocks     Clocks
 	// Leader returns the ID of the probable leader, or 0 if there is none at present.
 	Leader func(ctx context.Context) (uint64, error)
 }

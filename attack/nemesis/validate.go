@@ -15,15 +15,8 @@ import (
 const (
 	maxFaults   = 1000
 	maxDuration = 30 * 24 * time.Hour
+	maxOffset   = 10 * 365 * 24 * time.Hour
 )
-
-// Kinds returns all kinds of faults.
-func Kinds() []Kind {
-	return []Kind{Kill, Pause, Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient}
-}
-
-// damages reports whether faults of the kind destroy data that was synced.
-func (k Kind) damages() bool { return k == Wipe || k == Corrupt }
 
 // Validate returns the first mistake in the plan, as a *driver.SettingError.
 func (p Plan) Validate() error {
@@ -80,6 +73,10 @@ func (p Plan) validateFault(f Fault) error {
 	switch {
 	case f.Delay != 0 && f.Kind != Delay:
 		return driver.Settingf("delay", "only the fault %q has a delay; to set the duration of %q, use for", Delay, f.Kind)
+	case f.Offset != 0 && f.Kind != Clock:
+		return driver.Settingf("offset", "only the fault %q has an offset", Clock)
+	case f.Offset.Abs() > maxOffset:
+		return driver.Settingf("offset", "offset must be within %dh of the true time, but is %v", maxOffset/time.Hour, f.Offset)
 	case f.Kind == PauseClient && f.Nodes != "":
 		return driver.Settingf("nodes", "%s pauses a client, so it takes no nodes", f.Kind)
 	case f.Kind == Partition && p.Nodes < 2:
@@ -102,8 +99,10 @@ func (p Plan) Check(t Target) error {
 		switch {
 		case (f.Kind == Partition || f.Kind == Delay) && t.Network == nil:
 			lacks = "its network is not under the control of the test"
-		case f.Kind == PowerLoss && t.Power == nil:
+		case f.Kind.CutsPower() && t.Power == nil, f.Kind.failsDisk() && t.DiskErrors == nil:
 			lacks = "the syncs of its nodes are not tracked"
+		case f.Kind == Clock && t.Clocks == nil:
+			lacks = "its clocks are not under the control of the test"
 		case f.Kind.damages() && t.Disks == nil:
 			lacks = "its nodes have no data directories"
 		case f.Kind == PauseClient && t.Clients == nil:

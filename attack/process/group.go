@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
@@ -33,6 +34,8 @@ type Command struct {
 	Stdout, Stderr io.Writer
 	// Disk, if it is not nil, tracks the writes and syncs of all processes.
 	Disk *disk.Disk
+	// Clock, if it is not nil, is the wall clock of all processes.
+	Clock *clock.Clock
 	// Isolation, if it is not nil, gives the processes their own namespaces.
 	Isolation *sandbox.Isolation
 	// Janitor, if it is not nil, waits for the processes before it removes anything (GROUP-5).
@@ -104,10 +107,17 @@ func (c Command) config() (sandbox.Config, error) {
 	}
 	cfg := sandbox.Config{
 		Path: argv[0], Args: argv[1:], Dir: c.Dir, Env: c.Env, Stdin: c.Stdin, Stdout: c.Stdout, Stderr: c.Stderr,
-		Unfiltered: c.Disk == nil, Isolation: c.Isolation,
+		Unfiltered: true, Isolation: c.Isolation,
 	}
+	var handlers sandbox.Handlers
 	if c.Disk != nil {
-		cfg.Handler = c.Disk
+		handlers = append(handlers, c.Disk)
+	}
+	if c.Clock != nil {
+		handlers = append(handlers, c.Clock)
+	}
+	if len(handlers) > 0 {
+		cfg.Handler, cfg.Unfiltered = handlers, false
 	}
 	if c.Janitor != nil {
 		cfg.Hold = c.Janitor.lifeline

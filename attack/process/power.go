@@ -1,9 +1,11 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/disk"
@@ -21,6 +23,10 @@ type PowerLoss struct {
 	// LostBytes were rolled back in LostFiles, which are relative to the node's data directory.
 	LostBytes int64
 	LostFiles []string
+	// Site is the call before which the node was stopped, or "" if it was stopped between calls.
+	Site string
+	// Undone has a sentence for each file and name that has not survived as the node left it.
+	Undone []string
 }
 
 // Powered is a node that can lose power.
@@ -31,32 +37,47 @@ type Powered struct {
 	Disk  *disk.Disk
 }
 
-// stallTime is how long syncs hang before the power fails. A sync takes so little time that a power
-// loss would otherwise rarely find a write that was acknowledged before its sync had returned. It
-// is shorter than the usual election timeouts, and long enough for several operations.
-const stallTime = 150 * time.Millisecond
+// pointPoll is the time between two looks at the disks of nodes that are about to crash.
+const pointPoll = 2 * time.Millisecond
 
-// LosePower stalls the syncs of the nodes, kills them all at once, and rolls their files back to
-// the last sync (GROUP-4). The end of the context only shortens the stall. Unless a node has no
-// Disk, the result has an entry for each node, even with an error.
+// AwaitCrashPoint arms the disks of running nodes, unless they are armed, and waits until one of
+// them has stopped its node, or has waited long enough. It returns the site, or "".
+func AwaitCrashPoint(ctx context.Context, aim disk.Aim, nodes ...Powered) (site string) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Powered) bool { return n.Disk == nil || !n.running() })
+	for _, n := range nodes {
+		n.Disk.Arm(aim)
+	}
+	for due := len(nodes) == 0; !due; due = due || !sleep.For(ctx, pointPoll) {
+		for _, n := range nodes {
+			reached, ready := n.Disk.Due()
+			site, due = cmp.Or(site, reached), due || ready || !n.running()
+		}
+	}
+	return site
+}
+
+func (n Powered) running() bool { return n.Group != nil && !n.Group.Ended() }
+
+// LosePower waits for a crash point, stalls the syncs of the nodes, kills them all at once, and
+// leaves their files as a power loss may (GROUP-4). The end of the context only shortens the waits.
+// Unless a node has no Disk, the result has an entry for each node, even with an error.
 func LosePower(ctx context.Context, nodes ...Powered) ([]PowerLoss, error) {
-	running := make([]bool, len(nodes))
-	for i, n := range nodes {
+	for _, n := range nodes {
 		if n.Disk == nil {
 			return nil, fmt.Errorf("node %d cannot lose power, because its syncs are not tracked", n.ID)
 		}
-		running[i] = n.Group != nil && !n.Group.Ended()
 	}
+	AwaitCrashPoint(ctx, disk.PowerLoss, nodes...)
+	running, sites := make([]bool, len(nodes)), make([]string, len(nodes))
 	var groups []*Group
+	var stall time.Duration
 	for i, n := range nodes {
-		if running[i] {
-			n.Disk.Stall()
-			groups = append(groups, n.Group)
+		if running[i] = n.running(); running[i] {
+			stall, groups = max(stall, n.Disk.Stall()), append(groups, n.Group)
+			sites[i], _ = n.Disk.Due()
 		}
 	}
-	if len(groups) > 0 {
-		sleep.For(ctx, stallTime)
-	}
+	sleep.For(ctx, stall)
 	errs := []error{Kill(groups...)}
 	losses := make([]PowerLoss, len(nodes))
 	for i, n := range nodes {
@@ -67,6 +88,7 @@ func LosePower(ctx context.Context, nodes ...Powered) ([]PowerLoss, error) {
 		losses[i] = PowerLoss{
 			Node: n.ID, Killed: running[i] && n.Group.Killed(),
 			Writes: loss.Writes, Syncs: loss.Syncs, LostBytes: loss.Bytes, LostFiles: loss.Files,
+			Site: sites[i], Undone: loss.Undone,
 		}
 	}
 	return losses, errors.Join(errs...)

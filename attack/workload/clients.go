@@ -64,6 +64,21 @@ func (r *roles) reads(s Session) bool {
 	return s.Rand().Float64() < r.share
 }
 
+// read performs a read.
+func (r *roles) read(ctx context.Context, s Session, op driver.Op) Entry {
+	e := s.Do(ctx, op)
+	r.noteRefusal(s, &e)
+	return e
+}
+
+// noteRefusal makes a client read first when its node is back. A write would sync what the node has
+// recovered, and hide that it had served data that was not durable.
+func (r *roles) noteRefusal(s Session, e *Entry) {
+	if c := r.of(s); e.Rule == driver.NotSent {
+		c.owed = max(c.owed, 1)
+	}
+}
+
 // write performs a write, and counts it against its key.
 func (r *roles) write(ctx context.Context, s Session, keys *keyring, op driver.Op) Entry {
 	e := s.Do(ctx, op)
@@ -71,6 +86,7 @@ func (r *roles) write(ctx context.Context, s Session, keys *keyring, op driver.O
 	if e.Outcome == history.Unknown {
 		r.of(s).owed = readsAfterTimeout
 	}
+	r.noteRefusal(s, &e)
 	return e
 }
 

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -57,11 +58,15 @@ func newCounter(o Options) Workload {
 }
 
 func (w *counter) Step(ctx context.Context, s Session) {
-	key := w.keys.pick(s.Rand()).name
 	if w.roles.reads(s) {
-		s.Do(ctx, driver.Op{Kind: driver.Count, Key: key})
-		return
+		w.roles.read(ctx, s, driver.Op{Kind: driver.Count, Key: w.keys.pick(s.Rand()).name})
+	} else {
+		w.Write(ctx, s)
 	}
+}
+
+func (w *counter) Write(ctx context.Context, s Session) Entry {
+	key := w.keys.pick(s.Rand()).name
 	// Equal additions let the checker decide without a search.
 	delta := int64(1)
 	if w.options.Negative {
@@ -74,6 +79,7 @@ func (w *counter) Step(ctx context.Context, s Session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sumsOf(key).add(delta, e.Outcome)
+	return e
 }
 
 // sumsOf requires w.mu.
@@ -153,7 +159,7 @@ func (w *counter) explainLoss(r *Review, all []*additions, finals map[string][]*
 		missing := len(a.acknowledged) - int(highest.Result.Count)
 		lost, keys[a.key] = lost+missing, true
 		if len(keys) <= maxBursts {
-			f.Entries = append(f.Entries, *highest)
+			f.Entries, f.intact = append(f.Entries, *highest), cmp.Or(f.intact, a.acknowledged[0].ReturnTime)
 			f.Details = append(f.Details, fmt.Sprintf("The counter %s lacks %d of the %s", a.key, missing, r.run.describeBurst(a.acknowledged)))
 		}
 	}

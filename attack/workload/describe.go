@@ -174,7 +174,8 @@ func isWrite(op *driver.Op) bool {
 	return slices.ContainsFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead })
 }
 
-func acknowledgedWrite(e *Entry) bool {
+// AcknowledgedWrite reports whether the entry is a write that has certainly taken effect.
+func (e *Entry) AcknowledgedWrite() bool {
 	return e.Outcome == history.OK && isWrite(&e.Op) && (e.Op.Kind != driver.CAS || e.Result.Applied)
 }
 

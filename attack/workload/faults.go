@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/internal/plural"
@@ -92,4 +94,16 @@ func (run *Run) faultContext(entries []Entry) string {
 		return "This happened before the first fault."
 	}
 	return ""
+}
+
+// crashContext describes the crashes that may have caused a violation.
+func (run *Run) crashContext(f *Finding) []string {
+	if run.Crashes == nil || len(f.Entries) == 0 {
+		return nil
+	}
+	from, to := f.Entries[0].ReturnTime, f.Entries[0].ReturnTime
+	for i := range f.Entries {
+		from, to = min(from, f.Entries[i].ReturnTime), max(to, f.Entries[i].ReturnTime)
+	}
+	return run.Crashes(time.Unix(0, cmp.Or(f.intact, from)), time.Unix(0, to))
 }

@@ -83,6 +83,7 @@ func (m *missing) finding(run *Run, aspect, message string) Finding {
 	}
 	rest := len(m.writes)
 	all := bursts(m.writes)
+	f.intact = all[0][len(all[0])-1].ReturnTime
 	for _, burst := range all[:min(len(all), maxBursts)] {
 		f.Details = append(f.Details, run.describeBurst(burst))
 		rest -= len(burst)

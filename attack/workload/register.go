@@ -37,7 +37,7 @@ func (w *register) Step(ctx context.Context, s Session) {
 	key := w.keys.pick(s.Rand())
 	if w.roles.reads(s) {
 		// A damaged value must not become the condition of a cas, which is a decimal integer.
-		if e := s.Do(ctx, driver.Op{Kind: driver.Read, Key: key.name}); e.Outcome == history.OK && e.Result.Found && isDecimal(e.Result.Value) {
+		if e := w.roles.read(ctx, s, driver.Op{Kind: driver.Read, Key: key.name}); e.Outcome == history.OK && e.Result.Found && isDecimal(e.Result.Value) {
 			w.keys.saw(key.name, e.Result.Value)
 		}
 		return
@@ -46,9 +46,13 @@ func (w *register) Step(ctx context.Context, s Session) {
 	if w.cas && key.latest != "" && s.Rand().IntN(2) == 0 {
 		op.Kind, op.From = driver.CAS, key.latest
 	}
-	if e := w.roles.write(ctx, s, w.keys, op); acknowledgedWrite(&e) {
+	if e := w.roles.write(ctx, s, w.keys, op); e.AcknowledgedWrite() {
 		w.keys.saw(key.name, op.Value)
 	}
+}
+
+func (w *register) Write(ctx context.Context, s Session) Entry {
+	return w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Write, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()})
 }
 
 func (w *register) Final(ctx context.Context, s Session) error {

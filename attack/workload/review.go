@@ -40,7 +40,10 @@ type Finding struct {
 	Marked []int
 
 	// timed is set if Details already name the faults.
-	timed   bool
+	timed bool
+	// intact is the last time at which the data is known to have been right, or 0 for the return of
+	// the earliest of Entries.
+	intact  int64
 	anomaly *txn.Finding
 }
 
@@ -99,6 +102,9 @@ func (r *Review) Add(f Finding) {
 	if text := r.run.faultContext(f.Entries); text != "" && !f.timed {
 		f.Details = append(f.Details, text)
 	}
+	if len(r.findings) == 0 {
+		f.Details = append(f.Details, r.run.crashContext(&f)...)
+	}
 	r.findings = append(r.findings, f)
 	r.Case.Violations = append(r.Case.Violations, *verdict.Violationf(f.Oracle, f.Aspect, "%s", f.Message))
 }
@@ -130,7 +136,8 @@ func (r *Review) requireWritesAndFinalReads(ignored ...int) {
 		switch e := &r.run.Entries[i]; {
 		case e.Final:
 			finished[e.Client] = e.Outcome == history.OK && !slices.Contains(ignored, e.ID)
-		case acknowledgedWrite(e):
+		case e.Healed:
+		case e.AcknowledgedWrite():
 			writes++
 		case isWrite(&e.Op) && e.Error != "":
 			lastError = "; the last error of a write was: " + printable(e.Error)

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -31,14 +32,19 @@ func newSet(o Options) Workload {
 }
 
 func (w *set) Step(ctx context.Context, s Session) {
-	key := w.keys.pick(s.Rand()).name
-	if w.roles.reads(s) {
-		if e := s.Do(ctx, driver.Op{Kind: driver.Members, Key: key}); e.Outcome == history.OK {
-			w.expect(key, e.Result.Values...)
-		}
-	} else if e := w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Insert, Key: key, Value: w.keys.value()}); e.Outcome == history.OK {
-		w.expect(key, e.Op.Value)
+	if !w.roles.reads(s) {
+		w.Write(ctx, s)
+	} else if e := w.roles.read(ctx, s, driver.Op{Kind: driver.Members, Key: w.keys.pick(s.Rand()).name}); e.Outcome == history.OK {
+		w.expect(e.Op.Key, e.Result.Values...)
 	}
+}
+
+func (w *set) Write(ctx context.Context, s Session) Entry {
+	e := w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Insert, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()})
+	if e.Outcome == history.OK {
+		w.expect(e.Op.Key, e.Op.Value)
+	}
+	return e
 }
 
 func (w *set) expect(key string, values ...string) {
@@ -78,7 +84,8 @@ func (w *set) Check(ctx context.Context, run *Run) *Checked {
 	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural.Of(len(run.Entries), "operation"), plural.Of(countKeys(run), "set"), promise))
 }
 
-// explain reports lost inserts, failed inserts that were read, and values that nobody inserted.
+// explain reports lost inserts, unacknowledged and failed inserts that were read, and values that
+// nobody inserted.
 func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 	type element struct{ key, value string }
 	inserts, finals := map[element]*Entry{}, map[string][]observation{}
@@ -97,7 +104,7 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 		}
 	}
 	l.report(r)
-	var failed, invented sighting
+	var revoked, failed, invented sighting
 	for i := range entries {
 		e := &entries[i]
 		if e.Op.Kind != driver.Members || e.Outcome != history.OK {
@@ -110,8 +117,19 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 			} else if insert.Outcome == history.Failed {
 				l.keys[e.Op.Key] = true
 				failed.add(v, insert, e)
+			} else if final := finals[e.Op.Key]; insert.Outcome == history.Unknown && !e.Final && len(final) > 0 &&
+				!slices.ContainsFunc(final, func(o observation) bool { return o.values[v] }) {
+				l.keys[e.Op.Key] = true
+				revoked.add(v, insert, e, final[0].entry)
 			}
 		}
+	}
+	if len(revoked.values) > 0 {
+		r.Add(Finding{
+			Oracle: w.oracle(), Aspect: "read-then-lost", Entries: revoked.entries, intact: revoked.entries[1].ReturnTime,
+			Message: fmt.Sprintf("%s read by a client and then lost, starting with %s", plural.Of(len(revoked.values), "unacknowledged write"), show(revoked.first)),
+			Details: []string{"The server had shown the value before it was durable. If only acknowledged writes must survive, test with `expect: durable`."},
+		})
 	}
 	failed.report(r, w.oracle(), "failed-write-seen", "whose insert had failed")
 	invented.report(r, w.oracle(), "value-never-written", "that no client had inserted into that set")

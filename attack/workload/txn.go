@@ -40,14 +40,20 @@ func readTxn(keys ...string) driver.Op {
 	return op
 }
 
-func (w *transactions) Step(ctx context.Context, s Session) {
-	op := w.generate(s.Rand())
+func (w *transactions) Step(ctx context.Context, s Session) { w.perform(ctx, s, w.generate(s.Rand())) }
+
+func (w *transactions) Write(ctx context.Context, s Session) Entry {
+	return w.perform(ctx, s, driver.Op{Kind: driver.Txn, Steps: []driver.Step{{Kind: w.write, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()}}})
+}
+
+func (w *transactions) perform(ctx context.Context, s Session, op driver.Op) Entry {
 	e := s.Do(ctx, op)
 	for _, step := range op.Steps {
 		if step.Kind == w.write {
 			w.keys.wrote(step.Key, e.Outcome)
 		}
 	}
+	return e
 }
 
 // generate returns a transaction. Four in ten read several keys and then write another: two of

@@ -35,6 +35,13 @@ type Workload interface {
 	Check(ctx context.Context, run *Run) *Checked
 }
 
+// Writer is a Workload that can show that a cluster still accepts writes.
+type Writer interface {
+	// Write performs one unconditional write. The engine calls it between the last call of Step
+	// and the first call of Final.
+	Write(ctx context.Context, s Session) Entry
+}
+
 // Session is one client, as a Workload uses it.
 type Session interface {
 	// Client is the number of the client and Node the ID of its node. Both count from 1.
@@ -72,6 +79,8 @@ type Entry struct {
 	CallTime, ReturnTime int64
 	// Final is set if the operation was issued by Workload.Final.
 	Final bool
+	// Healed is set if the operation was issued after the last call of Step had returned.
+	Healed bool
 }
 
 // Run is the record of a run.
@@ -87,6 +96,9 @@ type Run struct {
 	// to run after a fault had damaged its data.
 	Excused int
 	Seed    uint64
+	// Crashes, if it is not nil, describes the crashes that are most likely to have done harm
+	// between two times.
+	Crashes func(from, to time.Time) []string
 }
 
 // Checked is the result of a check.

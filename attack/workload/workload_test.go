@@ -132,6 +132,24 @@ func TestLostWritesAreCountedAndGrouped(t *testing.T) {
 	require.Len(t, out.Case.Violations, 1)
 }
 
+func TestAWriteThatWasReadAndLostIsNotCalledAcknowledged(t *testing.T) {
+	m, shown := newStore(), newStore()
+	out := attack(t, Options{Name: "set", SingleKey: true}, func(s *session, op driver.Op) (driver.Result, error) {
+		if !s.inFault() {
+			r, err := m.serve(s, op)
+			shown = m.clone()
+			return r, err
+		}
+		r, err := shown.serve(s, op)
+		if isWrite(&op) {
+			return r, errTimeout
+		}
+		return r, err
+	})
+	out.is(t, verdict.Violated, "read by a client and then lost", "outcome unknown")
+	require.Len(t, out.Case.Violations, 1)
+}
+
 func TestBurstNamesTheFault(t *testing.T) {
 	run := &Run{Began: time.Unix(1e9, 0), Events: oneFault(time.Unix(1e9, 0))}
 	for want, ms := range map[string][2]int64{

@@ -45,6 +45,8 @@ type ClusterConfig struct {
 	// PowerLoss tracks the writes and syncs of the nodes, if the machine permits that, so that they
 	// can lose power (Fleet.LosePower).
 	PowerLoss bool
+	// Seed chooses what power losses leave.
+	Seed uint64
 	// Command is the program of a node of another store, with its arguments; nil is `holdfast
 	// server`.
 	Command func(c *Cluster, id uint64) (binary string, args []string)

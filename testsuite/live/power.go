@@ -21,7 +21,7 @@ func (c *Cluster) trackDisks() error {
 	}
 	for _, n := range c.nodes {
 		var err error
-		if n.disk, err = disk.New(n.data); errors.Is(err, sandbox.ErrUnavailable) {
+		if n.disk, err = disk.New(n.data, disk.Options{Filesystem: disk.POSIX, Seed: c.cfg.Seed<<8 + n.id}); errors.Is(err, sandbox.ErrUnavailable) {
 			c.untracked = err
 		} else if err != nil {
 			return fmt.Errorf("live: tracking the syncs of node %d: %w", n.id, err)

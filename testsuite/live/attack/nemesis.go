@@ -31,15 +31,14 @@ type nemesis struct {
 }
 
 // newNemesis returns a nemesis whose timeline starts now, and applies the plan's delays.
-func newNemesis(ctx context.Context, r *Run) *nemesis {
+func newNemesis(r *Run) *nemesis {
 	t := faults.Target{Nodes: r.Store, Network: r.Store.Net()}
 	t.Power, _ = r.Store.(faults.Power)
 	n := &nemesis{Executor: faults.NewExecutor(t, nil), run: r, operator: make(chan struct{}, 1)}
 	for id := range uint64(r.Plan.Machines()) {
 		n.nodes = append(n.nodes, id+1)
 	}
-	n.Baseline = baseline(r.Plan, n.nodes)
-	n.Run(ctx, 0)
+	n.SetBaseline(baseline(r.Plan, n.nodes))
 	return n
 }
 

@@ -101,7 +101,7 @@ func (r *Run) playCluster(ctx context.Context) (*scenario.Result, error) {
 	var rec scenario.Record
 	describeStore(&rec, r.Plan, r.Store)
 	c.describe(&rec)
-	n := newNemesis(ctx, r)
+	n := newNemesis(r)
 	engine := n.engine()
 	if w, ok := c.(*workloads); ok {
 		engine.Injectors[plan.CrashClient] = func(_ context.Context, f *scenario.Fault) {

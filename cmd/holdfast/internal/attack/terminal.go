@@ -45,13 +45,14 @@ func operations(ok, failed, unknown int) string {
 // summary is the JSON output for one run.
 type summary struct {
 	verdict.Verdict
-	Summary      string   `json:"summary"`
-	Explanations []string `json:"explanations"`
-	Seed         uint64   `json:"seed"`
-	OK           int      `json:"ok"`
-	Failed       int      `json:"failed"`
-	Unknown      int      `json:"unknown"`
-	Dir          string   `json:"dir"`
+	Summary      string            `json:"summary"`
+	Explanations []string          `json:"explanations"`
+	Coverage     map[string]string `json:"coverage"`
+	Seed         uint64            `json:"seed"`
+	OK           int               `json:"ok"`
+	Failed       int               `json:"failed"`
+	Unknown      int               `json:"unknown"`
+	Dir          string            `json:"dir"`
 }
 
 // finish prints the verdict of a run, and returns the error with which the command ends.
@@ -61,7 +62,10 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 		return explain(err)
 	}
 	if t.json {
-		s := summary{res.Verdict, res.Summary, append([]string{}, res.Explanations...), res.Seed, res.OK, res.Failed, res.Unknown, res.Dir}
+		s := summary{res.Verdict, res.Summary, append([]string{}, res.Explanations...), map[string]string{}, res.Seed, res.OK, res.Failed, res.Unknown, res.Dir}
+		for _, fact := range res.Coverage {
+			s.Coverage[fact.Name] = fact.Value
+		}
 		if err := style.PrintJSON(t.streams.Out, s); err != nil {
 			return err
 		}
@@ -74,6 +78,12 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 		if paragraph != "" {
 			t.streams.Data("\n%s", harmless(paragraph))
 		}
+	}
+	for i, fact := range res.Coverage {
+		if i == 0 {
+			t.streams.Data("")
+		}
+		t.streams.Data("%-11s %s", fact.Name+":", harmless(fact.Value))
 	}
 	t.streams.Data("\nReport: %s", filepath.Join(res.Dir, engine.ReportFile))
 	return exit.Ended(res.Verdict.Outcome)

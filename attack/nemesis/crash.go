@@ -1,0 +1,144 @@
+package nemesis
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/attack/disk"
+	"github.com/holdfastdb/holdfast/internal/plural"
+)
+
+const (
+	// servicePoll is the time between two looks at nodes that are starting.
+	servicePoll = 5 * time.Millisecond
+	// seriesGap is the longest time for which nodes serve before the next crash of a series is armed.
+	seriesGap = 60 * time.Millisecond
+	// aftermath is how long nodes work with a repaired disk before they lose power.
+	aftermath = 250 * time.Millisecond
+)
+
+// crash carries out a kill or a power loss, or a series of them.
+func (in *injector) crash(ctx context.Context, s Step) {
+	random, until := rand.New(rand.NewPCG(in.plan.Seed, uint64(s.At))), in.x.Elapsed()+s.For
+	for {
+		in.crashOnce(ctx, s, random)
+		// Otherwise a server that recovers slowly would never get to acknowledge anything.
+		if len(s.Nodes) == in.plan.Nodes && !in.awaitService(s.Nodes, in.plan.For) {
+			return
+		}
+		if !s.Series || in.x.Elapsed() >= until || !in.wait(time.Duration(random.Int64N(int64(seriesGap)))) {
+			return
+		}
+	}
+}
+
+// crashOnce crashes nodes while they serve, and sometimes again while they recover.
+func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
+	aim := disk.PowerLoss
+	if s.Kind == Kill {
+		aim = disk.Kill
+	}
+	a := in.strike(ctx, s, aim)
+	downtime := s.For
+	if s.Series {
+		downtime = 0
+	}
+	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0; downtime = 0 {
+		next := s
+		switch draw := random.IntN(6); {
+		case s.Kind == Kill && draw >= 3 && in.plan.losesPowerAnywhere():
+			next.Kind, aim = PowerLoss, disk.PowerLossAtFirstSync
+		case draw >= 2:
+			in.end(ctx, a, s, 0)
+			return
+		case s.Kind == Kill:
+			aim = disk.KillAtStart
+		default:
+			aim = disk.PowerLossAtStart
+		}
+		for _, id := range a.Killed {
+			in.target.Crashes.ArmStart(id, aim)
+		}
+		in.end(ctx, a, s, 0)
+		next.Nodes = a.Killed
+		a, s = in.strike(ctx, next, aim), next
+	}
+	in.end(ctx, a, s, 0)
+}
+
+// strike waits for a crash point, and begins a crash there.
+func (in *injector) strike(ctx context.Context, s Step, aim disk.Aim) *Active {
+	site := ""
+	if in.target.Crashes != nil {
+		site = in.target.Crashes.AwaitCrashPoint(in.lasts, aim, s.Nodes...)
+	}
+	a := in.begin(s)
+	in.apply(ctx, a, s, site)
+	return a
+}
+
+// awaitService waits until one of the nodes serves, and reports whether that has happened. It gives
+// up if none of them runs.
+func (in *injector) awaitService(ids []uint64, limit time.Duration) bool {
+	among := func(found []uint64) bool {
+		return slices.ContainsFunc(found, func(id uint64) bool { return slices.Contains(ids, id) })
+	}
+	for until := in.x.Elapsed() + limit; in.target.Crashes != nil && in.x.Elapsed() < until; {
+		if among(in.target.Crashes.Serving()) {
+			return true
+		}
+		if !among(in.target.Nodes.Running()) || !in.wait(servicePoll) {
+			break
+		}
+	}
+	return false
+}
+
+// failDisks carries out a disk error. What a node has mishandled stays hidden in its memory and in
+// the page cache, so the fault ends with a power loss. Before that, a node that has exited is
+// started again, as a supervisor would do, and gets to acknowledge further writes.
+func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
+	failure := disk.Full
+	if s.Kind == SyncError {
+		if failure = disk.OneSyncFails; s.Severe {
+			failure = disk.SyncsFail
+		}
+	}
+	in.logf(s.Kind, "%s", in.plan.describe(s))
+	for _, id := range s.Nodes {
+		in.target.DiskErrors.BreakDisk(id, failure)
+	}
+	restart := func() {
+		for _, id := range s.Nodes {
+			if ctx.Err() == nil {
+				in.x.Try("starting", in.x.Restart(ctx, id))
+			}
+		}
+	}
+	failed := 0
+	repair := func() {
+		for _, id := range s.Nodes {
+			failed += in.target.DiskErrors.RepairDisk(id)
+		}
+	}
+	if failure == disk.Full && s.Severe && in.wait(s.For/2) {
+		in.x.Kill(ctx, a, s.Nodes...)
+		restart()
+		s.For /= 2
+	}
+	if in.wait(s.For); failure != disk.SyncsFail {
+		repair()
+		restart()
+		in.awaitService(s.Nodes, searchTime)
+		in.wait(aftermath)
+	}
+	losses := in.x.LosePower(ctx, a, s.Nodes...)
+	repair()
+	in.logf(s.Kind, "%s failed; %s without power", plural.Of(failed, "call"), are(s.Nodes))
+	for _, line := range describeLosses(losses) {
+		in.logf(s.Kind, "%s", line)
+	}
+	a.Killed, a.Effects = s.Nodes, uint64(failed)
+}
