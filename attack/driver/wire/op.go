@@ -82,10 +82,13 @@ func isNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "nul
 // Check returns nil if body is a reply of the type requestType+"_ok". For an error reply it returns
 // an *Error, which is wrapped by driver.Failed if it is definite. Any other reply is a
 // *driver.FatalError.
+//
+// An error without a code has the code 0, because Maelstrom's Go library omits that value. An error
+// whose code is not an integer is not an *Error, and leaves the outcome unknown.
 func Check(requestType string, body json.RawMessage) error {
 	var reply struct {
 		Type string          `json:"type"`
-		Code *int            `json:"code"`
+		Code json.RawMessage `json:"code"`
 		Text json.RawMessage `json:"text"`
 	}
 	switch err := unmarshal(body, &reply); {
@@ -95,12 +98,13 @@ func Check(requestType string, body json.RawMessage) error {
 		return nil
 	case reply.Type != "error":
 		return malformed(requestType, body, fmt.Errorf(`its type must be "%s_ok" or "error"`, requestType))
-	case reply.Code == nil:
-		return malformed(requestType, body, errors.New(`it has no "code"`))
 	}
-	e := &Error{Code: *reply.Code}
+	e := &Error{Code: CodeTimeout}
 	if !isNull(reply.Text) {
 		e.Text = fmt.Sprintf("%.*s", maxText, Text(reply.Text))
+	}
+	if !isNull(reply.Code) && json.Unmarshal(reply.Code, &e.Code) != nil {
+		return fmt.Errorf("error %.*s (the code is not an integer): %s", maxText, reply.Code, e.Text)
 	}
 	if e.Definite() {
 		return driver.Failed(e, fmt.Sprintf("the protocol defines error %d (%s) as definite", e.Code, codeNames[e.Code]))
