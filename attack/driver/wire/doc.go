@@ -8,4 +8,6 @@
 //	WIRE-2  An error reply is definite only if the protocol defines its code as definite.
 //	WIRE-3  Values are passed on as they were received, even if they are not integers. Only a reply
 //	        of the wrong shape is a protocol error.
+//	WIRE-4  The reply to a transaction repeats the kinds, keys and written values of its steps, in
+//	        order. Any other reply is a protocol error.
 package wire

@@ -22,6 +22,7 @@ var requestTypes = map[driver.Kind]string{
 }
 
 // KeyFunc returns the JSON value for a key in an operation of some kind, or nil to omit the key.
+// In a transaction, the Text of that value must be the key.
 type KeyFunc func(kind driver.Kind, key string) any
 
 // Request returns the body for an operation, without msg_id. If keys is nil, keys are strings.
@@ -199,6 +200,8 @@ func elements(raw json.RawMessage) (values []string, isList bool) {
 	return values, true
 }
 
+// decodeSteps returns the steps of a request with the results of their reads. The reply must repeat
+// each step, or else the result of a read could be attributed to the wrong key (WIRE-4).
 func decodeSteps(request []driver.Step, reply [][]json.RawMessage) ([]driver.Step, error) {
 	if len(reply) != len(request) {
 		return nil, fmt.Errorf(`its "txn" has %d steps instead of %d`, len(reply), len(request))
@@ -208,11 +211,17 @@ func decodeSteps(request []driver.Step, reply [][]json.RawMessage) ([]driver.Ste
 		if len(reply[i]) != 3 || Text(reply[i][0]) != string(step.Kind) {
 			return nil, fmt.Errorf("step %d does not have the form [%q, key, value]", i+1, step.Kind)
 		}
+		key, value := reply[i][1], reply[i][2]
+		if Text(key) != step.Key {
+			return nil, fmt.Errorf("step %d has the key %.40s instead of %s", i+1, key, step.Key)
+		}
 		if step.Kind == driver.StepRead {
 			var isList bool
-			if step.Values, isList = elements(reply[i][2]); !isList {
-				step.Values = []string{Text(reply[i][2])}
+			if step.Values, isList = elements(value); !isList {
+				step.Values = []string{Text(value)}
 			}
+		} else if Text(value) != step.Value {
+			return nil, fmt.Errorf("step %d has the value %.40s instead of %s", i+1, value, step.Value)
 		}
 		steps[i] = step
 	}

@@ -33,7 +33,7 @@ func TestRequest(t *testing.T) {
 	require.Equal(t, Body{"type": "read"}, body)
 }
 
-// WIRE-2, WIRE-3
+// WIRE-2, WIRE-3, WIRE-4
 func TestReply(t *testing.T) {
 	read := func(values ...string) driver.Result {
 		return driver.Result{Steps: []driver.Step{{Kind: driver.StepRead, Key: "x", Values: values}, steps[1]}}
@@ -69,6 +69,9 @@ func TestReply(t *testing.T) {
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",5],["append","y",2]]}`, "ok", read("5")},
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",null],["append","y",2]]}`, "ok", read()},
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x"],["append","y",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","y",[1]],["append","y",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",[1]],["append","x",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",[1]],["append","y",3]]}`, "fatal", driver.Result{}},
 		{driver.Txn, `{"type":"txn_ok","txn":[]}`, "fatal", driver.Result{}},
 	} {
 		result, err := Reply(driver.Op{Kind: c.kind, Steps: steps}, json.RawMessage(c.body))
