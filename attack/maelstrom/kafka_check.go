@@ -52,8 +52,9 @@ func (l *kafkaLog) between(low, high int64) (sighting, bool) {
 	return sighting{}, false
 }
 
-// kafkaCheck checks a history of the workload kafka. Offsets may be sparse, polls and committed
-// offsets may be stale, and a log may drop the messages that have been committed.
+// kafkaCheck checks a history of the workload kafka. Offsets may be sparse, and polls and committed
+// offsets may be stale. A commit does not permit a log to drop messages: clients commit all that
+// they poll, so that would excuse nearly every loss.
 type kafkaCheck struct {
 	*findings
 	logs map[string]*kafkaLog
@@ -172,10 +173,7 @@ func (c *kafkaCheck) checkPoll(e *workload.Entry, l *kafkaLog, records []record)
 		next = r.Offset + 1
 	}
 	next = e.Op.Custom.(pollRequest)[l.key]
-	for i, r := range records {
-		if i == 0 {
-			next = max(next, l.committed(e.Return)+1)
-		}
+	for _, r := range records {
 		if skipped, ok := l.between(next, r.Offset); ok {
 			c.add("skipped", fmt.Sprintf("key %s: a poll returned offset %d, but skipped offset %d", l.key, r.Offset, skipped.Offset), skipped.by, e)
 			return
@@ -191,12 +189,12 @@ func (c *kafkaCheck) checkCommitted(e *workload.Entry, l *kafkaLog, offset int64
 	}
 }
 
-// checkFinal reports the records that were neither committed nor returned by a final poll.
+// checkFinal reports the acknowledged records that no final poll returned.
 func (c *kafkaCheck) checkFinal() {
 	for _, key := range slices.Sorted(maps.Keys(c.logs)) {
 		l := c.logs[key]
 		for _, offset := range l.known {
-			if s := l.byOffset[offset]; !l.final[offset] && offset > l.committed(history.Never) && l.sends[s.Msg] != nil && l.sends[s.Msg].Outcome == history.OK {
+			if s := l.byOffset[offset]; !l.final[offset] && l.sends[s.Msg] != nil && l.sends[s.Msg].Outcome == history.OK {
 				c.add("lost", fmt.Sprintf("key %s: no final poll returned the acknowledged message %s at offset %d", key, s.Msg, offset), s.by)
 			}
 		}

@@ -274,7 +274,7 @@ func TestKafkaCheck(t *testing.T) {
 		entries entries
 	}{
 		{"", entries{send(1, 10), list(10), send(2, 20), final(), final(10, 1, 20, 2)}},
-		{"", entries{send(1, 0), send(2, 1), commit(0), list(1), list(0), final(1, 2)}},
+		{"", entries{send(1, 0), send(2, 1), commit(0), list(1), list(0), final(0, 1, 1, 2)}},
 		{"", entries{send(1, 0), unanswered(2, history.Unknown), unanswered(3, history.Unknown), final(0, 1, 1, 3)}},
 		{"offset-reused", entries{send(1, 0), send(2, 0), final(0, 1)}},
 		{"duplicate", entries{send(1, 0), final(0, 1, 1, 1)}},
@@ -282,9 +282,11 @@ func TestKafkaCheck(t *testing.T) {
 		{"poll-order", entries{send(1, 0), send(2, 1), final(1, 2, 0, 1)}},
 		{"skipped", entries{send(1, 0), send(2, 1), send(3, 2), final(0, 1, 2, 3), final(0, 1, 1, 2)}},
 		{"lost", entries{send(1, 0), send(2, 1), final(0, 1)}},
+		{"lost", entries{send(1, 0), commit(0), final()}},
+		{"skipped", entries{send(1, 0), send(2, 1), commit(0), final(1, 2), final(0, 1)}},
 		{"unexpected", entries{final(0, 1), send(1, 0)}},
 		{"failed-send", entries{unanswered(1, history.Failed), final(0, 1)}},
-		{"committed-ahead", entries{send(1, 0), send(2, 1), list(1), commit(1)}},
+		{"committed-ahead", entries{send(1, 0), send(2, 1), list(1), commit(1), final(0, 1, 1, 2)}},
 	} {
 		var got []string
 		for _, v := range checkKafka(&workload.Run{Entries: sequential(c.entries...)}, true).Case.Violations {
