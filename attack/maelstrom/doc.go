@@ -9,7 +9,9 @@
 // # Invariants
 //
 //	MAEL-1  The first message that a process reads is init. Clients send nothing to a node until
-//	        it has answered init and, for the workload broadcast, topology.
+//	        it has answered init and, for the workload broadcast, topology. Messages from peers wait
+//	        until then too, unless the process sends to a peer first, because many programs handle
+//	        messages concurrently and fail on one that overtakes init.
 //	MAEL-2  A message is delivered at most once, and only to the process that ran when it was
 //	        sent. Messages with the same latency arrive in the order in which they were sent.
 //	MAEL-3  Partitions affect only messages between two nodes. Latency also affects services, but

@@ -17,6 +17,8 @@ type letter struct {
 	due time.Time
 	// replyTo is the mailbox of the process that sent a request to a service (MAEL-2).
 	replyTo *mailbox
+	// fromPeer is set if another node sent the message.
+	fromPeer bool
 }
 
 func (l *letter) size() int { return len(l.Body) + letterCost }
@@ -45,8 +47,12 @@ func (h *letters) Pop() any {
 // mailbox is the queue of one process or service. Senders never wait, so a node that stops reading
 // cannot stall the others.
 type mailbox struct {
-	mu      sync.Mutex
-	queue   letters
+	mu    sync.Mutex
+	queue letters
+	// held has the letters from peers until admitted is set (MAEL-1).
+	held     []*letter
+	admitted bool
+	// queued is the size of the letters in queue and held.
 	queued  int
 	closed  bool
 	changed chan struct{}
@@ -61,18 +67,34 @@ func (b *mailbox) put(l *letter) bool {
 	if b.queued+l.size() > maxQueued {
 		return false
 	}
-	if !b.closed {
-		b.queued += l.size()
+	if b.closed {
+		return true
+	}
+	b.queued += l.size()
+	if l.fromPeer && !b.admitted {
+		b.held = append(b.held, l)
+	} else {
 		heap.Push(&b.queue, l)
 		b.wake()
 	}
 	return true
 }
 
+// admitPeers delivers the letters from peers, including those that have been held so far.
+func (b *mailbox) admitPeers() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, l := range b.held {
+		heap.Push(&b.queue, l)
+		b.wake()
+	}
+	b.held, b.admitted = nil, true
+}
+
 func (b *mailbox) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.closed, b.queue, b.queued = true, nil, 0
+	b.closed, b.queue, b.held, b.queued = true, nil, nil, 0
 	b.wake()
 }
 

@@ -114,13 +114,14 @@ func TestTopologies(t *testing.T) {
 	}
 }
 
-// testRouter returns a router with two nodes that have read init.
+// testRouter returns a router with two nodes that have answered init.
 func testRouter(t testing.TB) (*router, [3]*mailbox) {
 	r := newRouter(&Options{Nodes: 2, Clients: 2, LatencyDist: "constant"}, nil)
 	t.Cleanup(r.close)
 	boxes := [3]*mailbox{nil, newMailbox(), newMailbox()}
 	for id := uint64(1); id <= 2; id++ {
-		r.attach(id, boxes[id], 0)
+		r.attach(id, boxes[id])
+		boxes[id].admitPeers()
 		require.Equal(t, "init", boxes[id].take().body().text("type"))
 	}
 	return r, boxes
@@ -152,18 +153,27 @@ func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 }
 
 // MAEL-1
-func TestARestartedNodeReadsInitBeforeItHearsItsPeers(t *testing.T) {
+func TestPeersWaitUntilANodeIsInitialized(t *testing.T) {
 	r, boxes := testRouter(t)
-	send := func(kind string) {
-		require.NoError(t, r.route(1, boxes[1], message{Src: "n0", Dest: "n1", Body: encode(fields{"type": kind})}))
+	send := func(from uint64, dest, kind string) {
+		require.NoError(t, r.route(from, boxes[from], message{Src: fmt.Sprint("n", from-1), Dest: dest, Body: encode(fields{"type": kind})}))
 	}
-	restarted := newMailbox()
-	r.attach(2, restarted, time.Hour)
-	send("too early")
-	r.initialized(2)
-	send("in time")
-	require.Equal(t, "init", restarted.take().body().text("type"))
-	require.Equal(t, "in time", restarted.take().body().text("type"))
+	expect := func(kinds ...string) {
+		for _, kind := range kinds {
+			require.Equal(t, kind, boxes[2].take().body().text("type"))
+		}
+	}
+	for _, admit := range []func(){func() { boxes[2].admitPeers() }, func() { send(2, "n0", "question") }} {
+		boxes[2] = newMailbox()
+		r.attach(2, boxes[2])
+		send(1, "n1", "first")
+		send(1, "n1", "second")
+		send(2, "lin-tso", "ts")
+		expect("init", "ts_ok")
+		admit()
+		send(1, "n1", "third")
+		expect("first", "second", "third")
+	}
 }
 
 func TestANodeOrServiceMayAnswerAForwardedRequest(t *testing.T) {

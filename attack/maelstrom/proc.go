@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
-	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver/wire"
 	"github.com/holdfastdb/holdfast/attack/process"
@@ -22,9 +21,6 @@ const (
 	// WorkloadVariable has the name of the workload.
 	WorkloadVariable = "HOLDFAST_WORKLOAD"
 )
-
-// restartGrace is how long a restarted node may take to answer init before its peers reach it.
-const restartGrace = time.Second
 
 // proc is one process of a node, from its start to its end.
 type proc struct {
@@ -61,9 +57,9 @@ func closeAll(files ...*os.File) {
 }
 
 // prepare connects the next process of a node to the network.
-func (s *system) prepare(id uint64, grace time.Duration) *proc {
+func (s *system) prepare(id uint64) *proc {
 	p := &proc{id: id, box: newMailbox(), ready: make(chan struct{}), gone: make(chan struct{})}
-	p.init = s.router.attach(id, p.box, grace)
+	p.init = s.router.attach(id, p.box)
 	return p
 }
 
@@ -187,7 +183,7 @@ func (s *system) greet(p *proc) {
 			return
 		}
 	}
-	s.router.initialized(p.id)
+	p.box.admitPeers()
 	close(p.ready)
 }
 

@@ -43,11 +43,9 @@ type router struct {
 	latency func() time.Duration
 	// inboxes has the mailboxes of the running processes, by node ID.
 	inboxes map[uint64]*mailbox
-	// deaf has the times until which restarted nodes get no messages from their peers.
-	deaf   map[uint64]time.Time
-	calls  map[int64]*call
-	lastID int64
-	rules  map[relay.Link]relay.Rule
+	calls   map[int64]*call
+	lastID  int64
+	rules   map[relay.Link]relay.Rule
 	// dropped has the bytes that partitions have dropped on each link.
 	dropped map[relay.Link]int64
 	traffic traffic
@@ -65,7 +63,7 @@ type awaitReply func(context.Context) (message, error)
 func newRouter(o *Options, trace func(string, message)) *router {
 	r := &router{
 		nodes: o.Nodes, clients: o.Clients, trace: trace,
-		services: map[string]*mailbox{}, inboxes: map[uint64]*mailbox{}, deaf: map[uint64]time.Time{},
+		services: map[string]*mailbox{}, inboxes: map[uint64]*mailbox{},
 		calls: map[int64]*call{}, dropped: map[relay.Link]int64{},
 	}
 	factor, random := distributions[o.LatencyDist], rand.New(rand.NewPCG(o.Seed, 3))
@@ -123,22 +121,13 @@ func (r *router) post(box *mailbox, l *letter, delay time.Duration) {
 }
 
 // attach makes a mailbox the recipient of a node's messages, and queues init as its first message
-// (MAEL-1). Peers are not heard until the node has answered or the grace period has passed, since
-// many programs handle messages concurrently and fail on one that overtakes init. It returns the
-// function that waits for the answer.
-func (r *router) attach(id uint64, box *mailbox, grace time.Duration) awaitReply {
+// (MAEL-1). It returns the function that waits for the answer.
+func (r *router) attach(id uint64, box *mailbox) awaitReply {
 	wait := r.request(0, id, box, fields{"type": "init", "node_id": nodeName(id), "node_ids": r.nodeNames()})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.inboxes[id], r.deaf[id] = box, time.Now().Add(grace)
+	r.inboxes[id] = box
 	return wait
-}
-
-// initialized ends the grace period of a node.
-func (r *router) initialized(id uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.deaf, id)
 }
 
 func (r *router) nodeNames() []string {
@@ -195,6 +184,8 @@ func (r *router) route(from uint64, own *mailbox, m message) error {
 	case to == from:
 		r.post(own, &letter{message: m}, r.latency())
 	case to != 0:
+		// A node that consults its peers before it answers init must be able to hear them.
+		own.admitPeers()
 		r.between(from, to, m)
 	case r.services[m.Dest] != nil:
 		r.traffic.services++
@@ -251,8 +242,8 @@ func (r *router) between(from, to uint64, m message) {
 	case rule.Cut || rule.Hold != 0:
 		r.traffic.partitioned++
 		r.dropped[link] += int64(len(m.Body))
-	case !time.Now().Before(r.deaf[to]):
-		r.post(r.inboxes[to], &letter{message: m}, r.latency())
+	default:
+		r.post(r.inboxes[to], &letter{message: m, fromPeer: true}, r.latency())
 	}
 }
 

@@ -83,7 +83,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 			}
 			s.disks[id] = d
 		}
-		procs = append(procs, s.prepare(id, 0))
+		procs = append(procs, s.prepare(id))
 	}
 	for _, p := range procs {
 		if err := s.spawn(p); err != nil {
@@ -197,7 +197,7 @@ func (s *system) Start(_ context.Context, id uint64) error {
 	if s.running(id) != nil {
 		return fmt.Errorf("%s is running", nodeName(id))
 	}
-	return s.spawn(s.prepare(id, restartGrace))
+	return s.spawn(s.prepare(id))
 }
 
 func (s *system) Kill(_ context.Context, id uint64) error {
