@@ -21,4 +21,5 @@
 //	MAEL-5  A node that breaks the protocol ends the run with an error, and without a verdict.
 //	MAEL-6  seq-kv is sequentially consistent and no more: it serves old states, but never one
 //	        that is older than a state which the same sender has seen.
+//	MAEL-7  A process that ends by itself is reported, even if a fault was about to kill it.
 package maelstrom

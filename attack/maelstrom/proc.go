@@ -35,8 +35,10 @@ type proc struct {
 	ready, gone chan struct{}
 	// alive ends together with gone, or when the protocol is broken.
 	alive context.Context
-	// initialized is set once init has been answered, and doomed once a power loss has begun.
-	initialized, doomed atomic.Bool
+	// initialized is set once init has been answered.
+	initialized atomic.Bool
+	// doom names the fault that is about to kill the process. The lock of the system guards it.
+	doom string
 }
 
 // awaited returns the type of the message that keeps the process from being ready.
@@ -187,15 +189,21 @@ func (s *system) greet(p *proc) {
 	close(p.ready)
 }
 
-// watch waits for the end of a process, and records an exit unless a fault has ended it.
+// watch waits for the end of a process, and marks its node as down. The end counts as an exit
+// unless a fault has caused it (MAEL-7). Further calls do nothing.
 func (s *system) watch(p *proc) {
 	<-p.group.Done()
 	p.box.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.procs[p.id] == p && !(p.doomed.Load() && p.group.Killed()) {
-		delete(s.procs, p.id)
-		s.exits = append(s.exits, process.Exit{Node: p.id, Status: p.group.Status(), Output: s.Output(p.id)})
-		s.course.Add(events.Event{Kind: events.Down, Node: int(p.id), Name: p.group.Status()})
+	if s.procs[p.id] != p {
+		return
 	}
+	delete(s.procs, p.id)
+	how := p.doom
+	if how == "" || !p.group.Killed() {
+		how = p.group.Status()
+		s.exits = append(s.exits, process.Exit{Node: p.id, Status: how, Output: s.Output(p.id)})
+	}
+	s.course.Add(events.Event{Kind: events.Down, Node: int(p.id), Name: how})
 }

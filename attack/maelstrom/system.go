@@ -148,7 +148,7 @@ func (s *system) Observed() (c verdict.Case) {
 
 func (s *system) Close(keep bool) (err error) {
 	for _, id := range s.Running() {
-		if p := s.claim(id); p != nil {
+		if p := s.condemn(id, "killed"); p != nil {
 			err = errors.Join(err, p.group.Kill())
 		}
 	}
@@ -183,13 +183,20 @@ func (s *system) running(id uint64) *proc {
 	return s.procs[id]
 }
 
-// claim returns the process of a node, if it runs, and marks the node as down, so that the end of
-// the process does not count as an exit.
-func (s *system) claim(id uint64) *proc {
+// condemn announces that a fault is about to kill a node, and returns its process. It returns nil
+// if the node is down, or if its process has already ended by itself.
+func (s *system) condemn(id uint64, doom string) *proc {
+	p := s.running(id)
+	if p == nil {
+		return nil
+	}
+	if p.group.Ended() {
+		s.watch(p)
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.procs[id]
-	delete(s.procs, id)
+	p.doom = doom
 	return p
 }
 
@@ -201,12 +208,13 @@ func (s *system) Start(_ context.Context, id uint64) error {
 }
 
 func (s *system) Kill(_ context.Context, id uint64) error {
-	p := s.claim(id)
+	p := s.condemn(id, "killed")
 	if p == nil {
 		return fmt.Errorf("%s is down", nodeName(id))
 	}
-	s.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: "killed"})
-	return p.group.Kill()
+	err := p.group.Kill()
+	s.watch(p)
+	return err
 }
 
 func (s *system) Pause(ctx context.Context, id uint64) error {
@@ -230,20 +238,20 @@ func (s *system) signal(id uint64, kind events.Kind, send func(*process.Group) e
 }
 
 func (s *system) LosePower(ctx context.Context, ids ...uint64) ([]process.PowerLoss, error) {
-	// The nodes still get requests while their syncs are stalled, so they are not claimed yet.
 	var nodes []process.Powered
+	var procs []*proc
 	for _, id := range ids {
 		node := process.Powered{ID: id, Disk: s.disks[id]}
-		if p := s.running(id); p != nil {
-			p.doomed.Store(true)
-			node.Group = p.group
+		if p := s.condemn(id, "power loss"); p != nil {
+			node.Group, procs = p.group, append(procs, p)
 		}
 		nodes = append(nodes, node)
 	}
 	losses, err := process.LosePower(ctx, nodes...)
-	for _, loss := range losses {
-		s.claim(loss.Node)
-		s.course.Add(events.Event{Kind: events.Down, Node: int(loss.Node), Name: "power loss"})
+	for _, p := range procs {
+		if p.group.Ended() {
+			s.watch(p)
+		}
 	}
 	return losses, err
 }
