@@ -16,8 +16,8 @@
 //	        sent. Messages with the same latency arrive in the order in which they were sent.
 //	MAEL-3  Partitions affect only messages between two nodes. Latency also affects services, but
 //	        never clients.
-//	MAEL-4  Memory is bounded whatever the nodes send: lines, queues and services have limits. A
-//	        full queue drops messages, and the evidence counts them.
+//	MAEL-4  Memory and logs are bounded whatever the nodes print: lines, queues and services have
+//	        limits. A full queue drops messages, and the evidence counts them.
 //	MAEL-5  A node that breaks the protocol ends the run with an error, and without a verdict.
 //	MAEL-6  seq-kv is sequentially consistent and no more: it serves old states, but never one
 //	        that is older than a state which the same sender has seen.

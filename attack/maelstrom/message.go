@@ -115,11 +115,13 @@ func numbered(name, prefix string) (int, bool) {
 	return n, ok && err == nil && n >= 0 && strconv.Itoa(n) == digits
 }
 
+// maxExcerpt is the number of bytes of a node's text that a message shows.
+const maxExcerpt = 300
+
 // excerpt shortens a node's text, and replaces the characters that could control a terminal.
 func excerpt[T ~string | ~[]byte](text T) string {
-	const most = 300
-	s := string(text[:min(len(text), most)])
-	if len(text) > most {
+	s := string(text[:min(len(text), maxExcerpt)])
+	if len(text) > maxExcerpt {
 		s += "…"
 	}
 	return strings.Map(func(r rune) rune {

@@ -1,7 +1,6 @@
 package maelstrom
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -68,10 +67,14 @@ func (s *system) prepare(id uint64) *proc {
 func (s *system) spawn(p *proc) error {
 	stdin, ourStdin, err1 := os.Pipe()
 	ourStdout, stdout, err2 := os.Pipe()
-	stderr, err3 := s.openStderr(p.id)
-	defer closeAll(stdin, stdout, stderr)
+	defer closeAll(stdin, stdout)
 	p.stdin, p.stdout = ourStdin, ourStdout
-	err := errors.Join(err1, err2, err3)
+	var stderr io.Writer = s.logs[p.id]
+	shown := &lineWriter{show: func(line string) { s.log(nodeName(p.id) + ": " + line) }}
+	if s.LogStderr {
+		stderr = io.MultiWriter(stderr, shown)
+	}
+	err := errors.Join(err1, err2)
 	if err == nil {
 		p.group, err = process.Spawn(process.Command{
 			Argv:  append([]string{s.Bin}, s.Args...),
@@ -97,39 +100,12 @@ func (s *system) spawn(p *proc) error {
 	s.workers.Go(func() {
 		s.listen(p)
 		<-p.group.Done()
+		shown.flush()
 		end()
 		p.closePipes()
 		close(p.gone)
 	})
 	return nil
-}
-
-// openStderr returns the file for a node's standard error: its log file or, if the lines are to be
-// shown, a pipe that leads there.
-func (s *system) openStderr(id uint64) (*os.File, error) {
-	file, err := os.OpenFile(s.logFile(id), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil || !s.LogStderr {
-		return file, err
-	}
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	s.workers.Go(func() {
-		defer closeAll(r, file)
-		lines := bufio.NewReader(io.TeeReader(r, file))
-		for continued := false; ; {
-			line, more, err := lines.ReadLine()
-			if err != nil {
-				return
-			}
-			if !continued {
-				s.log(nodeName(id) + ": " + excerpt(line))
-			}
-			continued = more
-		}
-	})
-	return w, nil
 }
 
 // feed writes the messages for a process to its standard input.

@@ -2,6 +2,7 @@ package maelstrom
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -44,6 +45,9 @@ func Run(ctx context.Context, o Options) (*engine.Result, error) {
 	res, err := engine.Run(ctx, cfg)
 	if s.broken.Err() != nil {
 		res, err = nil, context.Cause(s.broken)
+	}
+	if blamed, ok := errors.AsType[*nodeError](err); ok {
+		err = fmt.Errorf("%w%s", err, engine.LastOutput(s.Output(blamed.id)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w\nThe logs of the nodes are in %s", err, dir)

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
-	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -34,6 +33,8 @@ type system struct {
 	breakBy context.CancelCauseFunc
 	// janitor removes the data directories if this process is killed.
 	janitor *process.Janitor
+	// logs does not change once a process has started.
+	logs map[uint64]*nodeLog
 	// workers are the goroutines of all processes.
 	workers sync.WaitGroup
 
@@ -44,7 +45,10 @@ type system struct {
 }
 
 func newSystem(o *Options, dir string) *system {
-	s := &system{Options: o, dir: dir, course: course.New(), procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{}}
+	s := &system{
+		Options: o, dir: dir, course: course.New(),
+		logs: map[uint64]*nodeLog{}, procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{},
+	}
 	s.broken, s.breakBy = context.WithCancelCause(context.Background())
 	s.router = newRouter(o, func(event string, m message) {
 		if event == "send" && o.LogSend || event == "recv" && o.LogReceive {
@@ -54,12 +58,20 @@ func newSystem(o *Options, dir string) *system {
 	return s
 }
 
-func (s *system) logFile(id uint64) string { return filepath.Join(s.dir, nodeName(id)+".log") }
 func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data", nodeName(id)) }
 
-// blame returns an error about a node, with the node's last output.
+// nodeError is an error that a node has caused. Run adds the node's last output when the node has
+// ended, since some of it may still be in the pipe when the error occurs.
+type nodeError struct {
+	id   uint64
+	text string
+}
+
+func (e *nodeError) Error() string { return e.text }
+
+// blame returns a fatal error about a node.
 func (s *system) blame(id uint64, format string, args ...any) error {
-	return driver.Fatalf("%s %s%s", nodeName(id), fmt.Sprintf(format, args...), engine.LastOutput(s.Output(id)))
+	return &driver.FatalError{Err: &nodeError{id, nodeName(id) + " " + fmt.Sprintf(format, args...)}}
 }
 
 // Begin starts all nodes, and waits until they have answered init.
@@ -76,6 +88,11 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		if err := os.MkdirAll(s.dataDir(id), 0o755); err != nil {
 			return err
 		}
+		output, err := newNodeLog(filepath.Join(s.dir, nodeName(id)+".log"), maxLog)
+		if err != nil {
+			return err
+		}
+		s.logs[id] = output
 		if slices.Contains(s.Nemesis, string(nemesis.PowerLoss)) {
 			d, err := disk.New(s.dataDir(id))
 			if err != nil {
@@ -134,7 +151,12 @@ func (s *system) Exits() []process.Exit {
 	return slices.Clone(s.exits)
 }
 
-func (s *system) Output(id uint64) string { return process.Tail(s.logFile(id)) }
+func (s *system) Output(id uint64) string {
+	if output := s.logs[id]; output != nil {
+		return process.LastLines(output.recent.String())
+	}
+	return ""
+}
 
 func (s *system) Observed() (c verdict.Case) {
 	t := s.router.counts()
@@ -154,6 +176,9 @@ func (s *system) Close(keep bool) (err error) {
 	}
 	s.workers.Wait()
 	s.router.close()
+	for _, output := range s.logs {
+		output.close()
+	}
 	for _, d := range s.disks {
 		d.Close()
 	}

@@ -1,7 +1,11 @@
 package maelstrom
 
 import (
+	"io"
+	"os"
+	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,4 +41,30 @@ func TestAKillDoesNotHideAnExit(t *testing.T) {
 	s.watch(p)
 	require.Equal(t, []process.Exit{{Node: 2, Status: "exit status 3"}, {Node: 3, Status: "exit status 4"}}, s.Exits())
 	require.Empty(t, s.Running())
+}
+
+// MAEL-4
+func TestLogsAreBounded(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "n0.log")
+	output, err := newNodeLog(path, 4)
+	require.NoError(t, err)
+	for _, text := range []string{"ab", "cd", "ef", "gh", "ij"} {
+		_, err := io.WriteString(output, text)
+		require.NoError(t, err)
+	}
+	output.close()
+	for file, want := range map[string]string{path: "ij", path + ".1": "efgh"} {
+		got, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, want, string(got))
+	}
+
+	var shown []string
+	w, long := &lineWriter{show: func(line string) { shown = append(shown, line) }}, strings.Repeat("x", maxExcerpt)
+	for _, text := range []string{"a", "b\r\nc\n", long, long, long + "\nlast"} {
+		_, err := io.WriteString(w, text)
+		require.NoError(t, err)
+	}
+	w.flush()
+	require.Equal(t, []string{"ab", "c", long + "…", "last"}, shown)
 }
