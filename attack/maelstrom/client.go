@@ -52,16 +52,16 @@ func (c *clients) Open(_ context.Context, env driver.Env) (driver.Client, error)
 }
 
 func (c *clients) do(ctx context.Context, client int, id uint64, op driver.Op) (driver.Result, error) {
-	p := c.system.running(id)
+	p, name := c.system.running(id), c.system.Nodes.name(id)
 	if p == nil {
-		return driver.Result{}, driver.Failed(fmt.Errorf("%s is down", nodeName(id)), driver.NotSent)
+		return driver.Result{}, driver.Failed(fmt.Errorf("%s is down", name), driver.NotSent)
 	}
 	select {
 	case <-p.ready:
 	case <-p.gone:
-		return driver.Result{}, driver.Failed(fmt.Errorf("%s is down", nodeName(id)), driver.NotSent)
+		return driver.Result{}, driver.Failed(fmt.Errorf("%s is down", name), driver.NotSent)
 	case <-ctx.Done():
-		return driver.Result{}, driver.Failed(fmt.Errorf("%s has not answered %s", nodeName(id), p.awaited()), driver.NotSent)
+		return driver.Result{}, driver.Failed(fmt.Errorf("%s has not answered %s", name, p.awaited()), driver.NotSent)
 	}
 	if op.Kind == initOnly {
 		return driver.Result{}, nil
@@ -76,7 +76,7 @@ func (c *clients) do(ctx context.Context, client int, id uint64, op driver.Op) (
 	defer context.AfterFunc(p.alive, cancel)()
 	reply, err := c.system.router.request(client, id, p.box, request)(ctx)
 	if err != nil {
-		return driver.Result{}, fmt.Errorf("%s did not reply to %s", nodeName(id), request["type"])
+		return driver.Result{}, fmt.Errorf("%s did not reply to %s", name, request["type"])
 	}
 	if c.received.Add(int64(len(reply.Body))) > maxReplies {
 		c.system.breakBy(driver.Fatalf("the replies of the nodes exceed %d MiB, which is too much to check; lower the rate or the time limit", maxReplies>>20))
@@ -135,6 +135,6 @@ func protocolKey(kind driver.Kind, key string) any {
 	if kind == driver.Insert || kind == driver.Members || kind == driver.Add || kind == driver.Count {
 		return nil
 	}
-	n, _ := strconv.Atoi(key) // The key of probes is no number, and becomes 0.
+	n, _ := strconv.Atoi(key) // The workloads use keyName.
 	return n
 }

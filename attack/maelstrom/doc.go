@@ -4,7 +4,7 @@
 // their messages in memory, provides the services lin-kv, seq-kv, lww-kv and lin-tso, and runs a
 // workload with the attack engine. docs/maelstrom.md is the manual.
 //
-// Programs know the nodes as n0, n1 and so on. The engine counts from 1, so its node 1 is n0.
+// Programs know the nodes by their Names, and the engine by IDs that count from 1.
 //
 // # Invariants
 //

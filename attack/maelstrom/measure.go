@@ -28,9 +28,13 @@ type measured struct {
 
 func (m measured) Name() string { return m.system.Workload }
 
+// Probe lets the workload begin once the nodes have answered init, as in Maelstrom. An unfinished
+// program, such as a Raft node that serves only while it leads, may never pass another probe.
+func (measured) Probe() driver.Op { return driver.Op{Kind: initOnly} }
+
 func (m measured) Check(ctx context.Context, run *workload.Run) *workload.Checked {
 	c := m.Workload.Check(ctx, run)
-	if v := checkAvailability(run.Entries, m.system.Availability); v != nil {
+	if v := checkAvailability(run.Entries, m.system.Availability, m.system.Nodes); v != nil {
 		c.Case.Violations, c.Explanations = append(c.Case.Violations, *v), append(c.Explanations, v.Message)
 	}
 	// Repeated final reads would make a node that converges slowly look efficient.
@@ -54,7 +58,7 @@ func (m measured) Check(ctx context.Context, run *workload.Run) *workload.Checke
 
 // checkAvailability returns a violation if less than the required fraction of the operations before
 // the final reads has succeeded.
-func checkAvailability(entries []workload.Entry, required float64) *verdict.Violation {
+func checkAvailability(entries []workload.Entry, required float64, nodes Names) *verdict.Violation {
 	var all, ok int
 	var first *workload.Entry
 	for i := range entries {
@@ -73,7 +77,7 @@ func checkAvailability(entries []workload.Entry, required float64) *verdict.Viol
 	}
 	return verdict.Violationf(verdict.OracleLiveness, "availability",
 		"only %d of %d operations succeeded, but the availability must be %.6g%%; the first other one was a %s on %s: %s",
-		ok, all, 100*required, first.Op.Kind, nodeName(first.Node), excerpt(first.Error))
+		ok, all, 100*required, first.Op.Kind, nodes.name(uint64(first.Node)), excerpt(first.Error))
 }
 
 // stableLatencies returns, in ascending order, the time from the acknowledgement of each element to

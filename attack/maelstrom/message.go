@@ -105,10 +105,7 @@ func canonical(raw json.RawMessage) string {
 	return string(encode(v))
 }
 
-// nodeName returns the name by which programs know the node with an ID.
-func nodeName[T int | uint64](id T) string { return "n" + strconv.Itoa(int(id)-1) }
-
-// numbered returns the number in a name such as n2 or c7.
+// numbered returns the number in a name such as c7.
 func numbered(name, prefix string) (int, bool) {
 	digits, ok := strings.CutPrefix(name, prefix)
 	n, err := strconv.Atoi(digits)

@@ -24,7 +24,7 @@ import (
 
 const (
 	maxNodes, maxClients, maxKeys = 256, 10_000, 1000
-	maxRate                       = 1e6
+	minRate, maxRate              = 0.001, 1e6
 	maxDuration                   = 30 * 24 * time.Hour
 	// shortestFault is the least that a fault, and the quiet time before it, may last.
 	shortestFault = 10 * time.Millisecond
@@ -38,9 +38,12 @@ type Options struct {
 	// Bin is the program that each node runs, with the arguments Args.
 	Bin  string
 	Args []string
-	// Nodes is the number of nodes, and Clients the number of clients, or 0 for one per node.
-	Nodes, Clients int
-	// TimeLimit is how long the clients run, at a total of about Rate requests per second.
+	// Nodes has a name for each node.
+	Nodes Names
+	// Clients is the number of clients, or 0 for one per node.
+	Clients int
+	// TimeLimit is how long the clients run, at a total of about Rate requests per second. With
+	// the rate 0, they send nothing.
 	TimeLimit time.Duration
 	Rate      float64
 	// Latency is the mean delay of a message between servers. LatencyDist is its distribution:
@@ -77,10 +80,11 @@ type Options struct {
 	Progress func(engine.Progress)
 }
 
-// Defaults returns the options of a run without flags. Workload and Bin are still to be set.
+// Defaults returns the options of a run without flags. Bin is still to be set.
 func Defaults() Options {
 	return Options{
-		Nodes: 5, TimeLimit: time.Minute, Rate: 5, LatencyDist: "constant", NemesisInterval: 10 * time.Second,
+		Workload: "lin-kv", Nodes: Names{"n1", "n2", "n3", "n4", "n5"},
+		TimeLimit: time.Minute, Rate: 5, LatencyDist: "constant", NemesisInterval: 10 * time.Second,
 		Topology: "grid", ConsistencyModels: []string{string(consistency.StrictSerializable)},
 		Recovery: 10 * time.Second, Timeout: 5 * time.Second, Ready: 30 * time.Second, Dir: "runs",
 	}
@@ -120,20 +124,20 @@ func ParseAvailability(text string) (float64, error) {
 	return fraction, nil
 }
 
+// Validate returns the first mistake in the options.
+func (o Options) Validate() error { return o.prepare() }
+
 // prepare validates the options, and fills in those that depend on others.
 func (o *Options) prepare() error {
 	if o.Clients == 0 {
-		o.Clients = o.Nodes
-	}
-	if o.Workload == "" {
-		return driver.Settingf("workload", "name a workload: %s", suggest.OneOf(Workloads()))
+		o.Clients = len(o.Nodes)
 	}
 	errs := []error{
 		oneOf("workload", "workload", o.Workload, Workloads()),
-		engine.CheckRange("node-count", o.Nodes, 1, maxNodes),
+		o.Nodes.validate(),
 		engine.CheckRange("concurrency", o.Clients, 1, maxClients),
 		engine.CheckRange("time-limit", o.TimeLimit, time.Millisecond, maxDuration),
-		engine.CheckRange("rate", o.Rate, 0.001, maxRate),
+		engine.CheckRange("rate", cmp.Or(o.Rate, minRate), minRate, maxRate), // The rate may also be 0.
 		driver.Within(engine.CheckSize(o.Rate, o.TimeLimit), "time-limit"),
 		engine.CheckRange("latency", o.Latency, 0, time.Hour),
 		oneOf("latency-dist", "distribution", o.LatencyDist, slices.Sorted(maps.Keys(distributions))),
@@ -154,7 +158,7 @@ func (o *Options) prepare() error {
 	if err = cmp.Or(append(errs, err)...); err != nil {
 		return err
 	}
-	if slices.Contains(o.Nemesis, string(nemesis.Partition)) && o.Nodes < 2 {
+	if slices.Contains(o.Nemesis, string(nemesis.Partition)) && len(o.Nodes) < 2 {
 		return driver.Settingf("nemesis", "a partition needs at least 2 nodes")
 	}
 	if p := o.plan(); len(p.Faults) > 0 && p.Quiet < shortestFault {
@@ -220,7 +224,7 @@ func (o *Options) level() (consistency.Level, error) {
 }
 
 func (o *Options) plan() nemesis.Plan {
-	p := nemesis.Plan{Nodes: o.Nodes, Tolerates: max(1, (o.Nodes-1)/2), For: o.TimeLimit, Seed: o.Seed, Messages: true}
+	p := nemesis.Plan{Nodes: len(o.Nodes), Tolerates: max(1, (len(o.Nodes)-1)/2), For: o.TimeLimit, Seed: o.Seed, Messages: true}
 	kinds := slices.DeleteFunc(Faults(), func(kind string) bool { return !slices.Contains(o.Nemesis, kind) })
 	for _, kind := range kinds {
 		p.Quiet = min(o.NemesisInterval, o.TimeLimit/time.Duration(2*len(kinds)+3))
@@ -232,9 +236,9 @@ func (o *Options) plan() nemesis.Plan {
 // flags returns the flags that repeat the run, without those that have their defaults.
 func (o *Options) flags() (facts []report.Fact) {
 	defaults := Defaults()
-	defaults.Clients = o.Nodes
+	defaults.Clients = len(o.Nodes)
 	for i, f := range o.allFlags() {
-		if f != defaults.allFlags()[i] {
+		if f != defaults.allFlags()[i] || f.Name == "workload" {
 			facts = append(facts, f)
 		}
 	}
@@ -245,7 +249,11 @@ func (o *Options) allFlags() (facts []report.Fact) {
 	add := func(name string, value any) { facts = append(facts, report.Fact{Name: name, Value: fmt.Sprint(value)}) }
 	add("workload", o.Workload)
 	add("bin", o.Bin)
-	add("node-count", o.Nodes)
+	if counted, _ := Numbered(len(o.Nodes)); slices.Equal(o.Nodes, counted) {
+		add("node-count", len(o.Nodes))
+	} else {
+		add("nodes", strings.Join(o.Nodes, ","))
+	}
 	add("concurrency", o.Clients)
 	add("time-limit", o.TimeLimit.Seconds())
 	add("rate", o.Rate)

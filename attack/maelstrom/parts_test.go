@@ -51,7 +51,7 @@ func TestSeqKVIsStaleButMonotonic(t *testing.T) {
 	s, random := newServices(1)["seq-kv"], rand.New(rand.NewPCG(1, 1))
 	seen, latest, stale := map[string]int{}, 0, 0
 	for i := range 2000 {
-		sender := nodeName(1 + random.IntN(5))
+		sender := fmt.Sprint("n", random.IntN(5))
 		switch random.IntN(4) {
 		case 0:
 			reply := ask(s, sender, `{"type":"cas","key":"k","from":%d,"to":%d,"create_if_not_exists":true}`, seen[sender], seen[sender]+1)
@@ -96,14 +96,19 @@ func TestTimestampsAscend(t *testing.T) {
 	require.Less(t, ask(s, "n0", `{"type":"ts"}`)["ts"], ask(s, "n1", `{"type":"ts"}`)["ts"])
 }
 
+func nodes(count int) Names {
+	names, _ := Numbered(count)
+	return names
+}
+
 func TestTopologies(t *testing.T) {
 	require.Equal(t, map[string][]string{
 		"n0": {"n1", "n3"}, "n1": {"n0", "n2", "n4"}, "n2": {"n1"}, "n3": {"n0", "n4"}, "n4": {"n1", "n3"},
-	}, neighbors("grid", 5))
-	require.Equal(t, []string{"n0", "n4", "n5", "n6"}, neighbors("tree3", 9)["n1"])
+	}, neighbors("grid", nodes(5)))
+	require.Equal(t, []string{"n0", "n4", "n5", "n6"}, neighbors("tree3", nodes(9))["n1"])
 	for name := range topologies {
 		for n := 1; n <= 26; n++ {
-			all, reached := neighbors(name, n), map[string]bool{}
+			all, reached := neighbors(name, nodes(n)), map[string]bool{}
 			for queue := []string{"n0"}; len(queue) > 0; queue = queue[1:] {
 				if !reached[queue[0]] {
 					reached[queue[0]], queue = true, append(queue, all[queue[0]]...)
@@ -116,7 +121,7 @@ func TestTopologies(t *testing.T) {
 
 // testRouter returns a router with two nodes that have answered init.
 func testRouter(t testing.TB) (*router, [3]*mailbox) {
-	r := newRouter(&Options{Nodes: 2, Clients: 2, LatencyDist: "constant"}, nil)
+	r := newRouter(&Options{Nodes: nodes(2), Clients: 2, LatencyDist: "constant"}, nil)
 	t.Cleanup(r.close)
 	boxes := [3]*mailbox{nil, newMailbox(), newMailbox()}
 	for id := uint64(1); id <= 2; id++ {
@@ -131,7 +136,7 @@ func testRouter(t testing.TB) (*router, [3]*mailbox) {
 func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 	r, boxes := testRouter(t)
 	send := func(from uint64, dest, kind string) {
-		require.NoError(t, r.route(from, boxes[from], message{Src: nodeName(from), Dest: dest, Body: encode(fields{"type": kind, "msg_id": 7})}))
+		require.NoError(t, r.route(from, boxes[from], message{Src: r.nodes.name(from), Dest: dest, Body: encode(fields{"type": kind, "msg_id": 7})}))
 	}
 	link := relay.Link{From: 1, To: 2}
 	r.Set(map[relay.Link]relay.Rule{link: {Hold: relay.HoldForth}})
@@ -156,7 +161,7 @@ func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 func TestPeersWaitUntilANodeIsInitialized(t *testing.T) {
 	r, boxes := testRouter(t)
 	send := func(from uint64, dest, kind string) {
-		require.NoError(t, r.route(from, boxes[from], message{Src: fmt.Sprint("n", from-1), Dest: dest, Body: encode(fields{"type": kind})}))
+		require.NoError(t, r.route(from, boxes[from], message{Src: r.nodes.name(from), Dest: dest, Body: encode(fields{"type": kind})}))
 	}
 	expect := func(kinds ...string) {
 		for _, kind := range kinds {

@@ -70,7 +70,7 @@ func (s *system) spawn(p *proc) error {
 	defer closeAll(stdin, stdout)
 	p.stdin, p.stdout = ourStdin, ourStdout
 	var stderr io.Writer = s.logs[p.id]
-	shown := &lineWriter{show: func(line string) { s.log(nodeName(p.id) + ": " + line) }}
+	shown := &lineWriter{show: func(line string) { s.log(s.Nodes.name(p.id) + ": " + line) }}
 	if s.LogStderr {
 		stderr = io.MultiWriter(stderr, shown)
 	}
@@ -85,7 +85,7 @@ func (s *system) spawn(p *proc) error {
 	if err != nil {
 		p.closePipes()
 		p.box.close()
-		return fmt.Errorf("cannot start %s: %w", nodeName(p.id), err)
+		return fmt.Errorf("cannot start %s: %w", s.Nodes.name(p.id), err)
 	}
 	var end context.CancelFunc
 	p.alive, end = context.WithCancel(s.broken)

@@ -33,9 +33,10 @@ type traffic struct {
 
 // router is the network between nodes, services and clients. It implements nemesis.Network.
 type router struct {
-	nodes, clients int
-	services       map[string]*mailbox
-	serving        sync.WaitGroup
+	nodes    Names
+	clients  int
+	services map[string]*mailbox
+	serving  sync.WaitGroup
 	// trace receives the messages that are sent and those that are delivered. It may be nil.
 	trace func(event string, m message)
 
@@ -123,19 +124,11 @@ func (r *router) post(box *mailbox, l *letter, delay time.Duration) {
 // attach makes a mailbox the recipient of a node's messages, and queues init as its first message
 // (MAEL-1). It returns the function that waits for the answer.
 func (r *router) attach(id uint64, box *mailbox) awaitReply {
-	wait := r.request(0, id, box, fields{"type": "init", "node_id": nodeName(id), "node_ids": r.nodeNames()})
+	wait := r.request(0, id, box, fields{"type": "init", "node_id": r.nodes.name(id), "node_ids": r.nodes})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.inboxes[id] = box
 	return wait
-}
-
-func (r *router) nodeNames() []string {
-	names := make([]string, r.nodes)
-	for i := range names {
-		names[i] = nodeName(i + 1)
-	}
-	return names
 }
 
 // request sends a client's request to a process. The caller must call the returned function, which
@@ -146,7 +139,7 @@ func (r *router) request(client int, id uint64, box *mailbox, request fields) aw
 	r.lastID++
 	msgID := r.lastID
 	request["msg_id"], r.calls[msgID] = msgID, c
-	m := message{Src: c.client, Dest: nodeName(id), Body: encode(request)}
+	m := message{Src: c.client, Dest: r.nodes.name(id), Body: encode(request)}
 	r.traffic.clients++
 	r.post(box, &letter{message: m}, 0)
 	r.mu.Unlock()
@@ -171,7 +164,7 @@ func (r *router) request(client int, id uint64, box *mailbox, request fields) aw
 // route forwards a message that a process has printed. The source need not be that process: a
 // follower may pass a client's request on unchanged, for the leader to answer.
 func (r *router) route(from uint64, own *mailbox, m message) error {
-	if !r.isClient(m.Src) && r.nodeID(m.Src) == 0 {
+	if !r.isClient(m.Src) && r.nodes.id(m.Src) == 0 {
 		return errors.New(`has an unknown "src"; use the "node_id" of the init message`)
 	}
 	r.traced("send", m)
@@ -180,7 +173,7 @@ func (r *router) route(from uint64, own *mailbox, m message) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch to := r.nodeID(m.Dest); {
+	switch to := r.nodes.id(m.Dest); {
 	case to == from:
 		r.post(own, &letter{message: m}, r.latency())
 	case to != 0:
@@ -191,7 +184,7 @@ func (r *router) route(from uint64, own *mailbox, m message) error {
 		r.traffic.services++
 		r.post(r.services[m.Dest], &letter{message: m, replyTo: own}, r.latency())
 	default:
-		known := append(r.nodeNames(), slices.Sorted(maps.Keys(r.services))...)
+		known := slices.Concat([]string(r.nodes), slices.Sorted(maps.Keys(r.services)))
 		return fmt.Errorf("cannot be delivered: %w", suggest.Unknown("destination", excerpt(m.Dest), known))
 	}
 	return nil
@@ -200,14 +193,6 @@ func (r *router) route(from uint64, own *mailbox, m message) error {
 func (r *router) isClient(name string) bool {
 	n, ok := numbered(name, "c")
 	return ok && n <= r.clients
-}
-
-// nodeID returns the ID of the node with a name, or 0.
-func (r *router) nodeID(name string) uint64 {
-	if n, ok := numbered(name, "n"); ok && n < r.nodes {
-		return uint64(n + 1)
-	}
-	return 0
 }
 
 // answer hands a reply to its client. It ignores late and repeated replies, and messages that are

@@ -1,6 +1,7 @@
 package maelstrom
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ func Run(ctx context.Context, o Options) (*engine.Result, error) {
 	if err := o.prepare(); err != nil {
 		return nil, err
 	}
-	w, err := workloads[o.Workload](&o)
+	w, err := newWorkload(&o)
 	if err != nil {
 		return nil, err
 	}
@@ -34,9 +35,10 @@ func Run(ctx context.Context, o Options) (*engine.Result, error) {
 		return nil, err
 	}
 	s := newSystem(&o, dir)
+	rate := cmp.Or(o.Rate, 1) // The engine paces the steps even of the idle workload.
 	cfg := engine.Config{
 		Name: name, Dir: dir, System: s, Driver: &clients{system: s}, Workload: measured{w, s},
-		Faults: o.plan(), Course: s.course, Clients: o.Clients, Rate: o.Rate, Timeout: o.Timeout, Ready: o.Ready,
+		Faults: o.plan(), Course: s.course, Clients: o.Clients, Rate: rate, Timeout: o.Timeout, Ready: o.Ready,
 		Recovery: o.wait(), Settle: o.Recovery,
 		Settings: []report.Section{{Title: "Flags", Facts: o.allFlags()}},
 		Replay:   []report.Replay{{Command: o.command(), Shows: "the same faults, but not the same order of messages"}},

@@ -1,6 +1,7 @@
 package maelstrom_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -43,6 +44,11 @@ var buildExample = sync.OnceValues(func() (bin string, err error) {
 	return bin, nil
 })
 
+func nodes(count int) maelstrom.Names {
+	names, _ := maelstrom.Numbered(count)
+	return names
+}
+
 // options returns those of a short run of the example, whose bounds hold on a busy machine.
 func options(t *testing.T, workload, bug string, faults ...string) maelstrom.Options {
 	t.Helper()
@@ -56,7 +62,7 @@ func options(t *testing.T, workload, bug string, faults ...string) maelstrom.Opt
 	require.NoError(t, err)
 	o := maelstrom.Defaults()
 	o.Workload, o.Bin, o.Args, o.Nemesis, o.Dir, o.Seed = workload, bin, []string{workload, bug}, faults, t.TempDir(), 1
-	o.Nodes, o.Clients, o.Rate, o.TimeLimit = 3, 6, 400, 200*time.Millisecond*time.Duration(1+len(faults))
+	o.Nodes, o.Clients, o.Rate, o.TimeLimit = nodes(3), 6, 400, 200*time.Millisecond*time.Duration(1+len(faults))
 	o.Timeout, o.Ready, o.Recovery = time.Minute, time.Minute, time.Minute
 	if bug != "" || strings.HasSuffix(workload, "counter") {
 		o.Recovery = 0
@@ -127,7 +133,7 @@ func TestBrokenNodesAreCaught(t *testing.T) {
 				o.Latency = 5 * time.Millisecond
 			}
 			if c.bug == "stale-read" { // the more nodes there are, the further each one lags
-				o.Nodes, o.Clients = 8, 8
+				o.Nodes, o.Clients = nodes(8), 8
 			}
 			res := runUntil(t, o, verdict.Violated)
 			require.Contains(t, strings.Join(res.Details(), "\n"), c.says)
@@ -139,7 +145,7 @@ func TestPowerLossFindsAMissingSync(t *testing.T) {
 	t.Parallel()
 	// A single node has no peer from which it could recover its elements.
 	o := options(t, "g-set", "no-fsync", "power-loss")
-	o.Nodes = 1
+	o.Nodes = nodes(1)
 	runUntil(t, o, verdict.Violated)
 	o.Nemesis = []string{"kill"}
 	runUntil(t, o, verdict.Pass)
@@ -148,7 +154,7 @@ func TestPowerLossFindsAMissingSync(t *testing.T) {
 func TestAvailability(t *testing.T) {
 	t.Parallel()
 	o := options(t, "txn-rw-register", "no-coordination", "partition")
-	o.Nodes, o.Availability, o.ConsistencyModels = 2, 1, []string{"read-uncommitted", "read-committed"}
+	o.Nodes, o.Availability, o.ConsistencyModels = nodes(2), 1, []string{"read-uncommitted", "read-committed"}
 	runUntil(t, o, verdict.Pass)
 
 	o = options(t, "echo", "", "kill")
@@ -156,17 +162,19 @@ func TestAvailability(t *testing.T) {
 	require.Contains(t, runUntil(t, o, verdict.Stalled).Details()[0], "the availability must be 100%")
 }
 
-// MAEL-5
-func TestProtocolErrorsNameTheLine(t *testing.T) {
-	t.Parallel()
-	// reply answers the next request with the given fields.
-	const prelude = `echo 'my last words' >&2
+// prelude begins the script of a node n0. Its function reply answers the next request with the
+// given fields.
+const prelude = `echo 'my last words' >&2
 reply() {
 	read -r line
 	id=${line#*\"msg_id\":}; src=${line#*\"src\":}
 	echo "{\"src\":\"n0\",\"dest\":${src%%,*},\"body\":{\"in_reply_to\":${id%%,*},$1}}"
 }
 `
+
+// MAEL-5
+func TestProtocolErrorsNameTheLine(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ script, want string }{
 		"not JSON":     {`echo starting up`, "log to standard error:\n  starting up"},
 		"no source":    {`echo '{"dest":"c0","body":{}}'`, `has no "src"`},
@@ -180,7 +188,7 @@ reply() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := options(t, "echo", "")
-			o.Nodes, o.Clients, o.TimeLimit = 1, 1, 30*time.Minute
+			o.Nodes, o.Clients, o.TimeLimit = nodes(1), 1, 30*time.Minute
 			o.Bin, o.Args = "/bin/sh", []string{"-c", prelude + c.script + "; cat >/dev/null"}
 			_, err := maelstrom.Run(t.Context(), o)
 			require.ErrorContains(t, err, c.want)
@@ -189,10 +197,48 @@ reply() {
 	}
 }
 
+// Some exercises of Maelstrom's tutorial have nodes that answer every request with an error.
+func TestErrorRepliesDoNotEndTheRun(t *testing.T) {
+	t.Parallel()
+	for _, workload := range []string{"unique-ids", "lin-kv"} {
+		o := options(t, workload, "")
+		o.Nodes, o.Clients, o.Bin = nodes(1), 1, "/bin/sh"
+		o.Args = []string{"-c", prelude + `reply '"type":"init_ok"'; while :; do reply '"type":"error"'; done`}
+		ctx, cancel := context.WithCancel(t.Context())
+		o.TimeLimit, o.Progress = 30*time.Minute, func(p engine.Progress) {
+			if p.Failed+p.Unknown > 1 {
+				cancel()
+			}
+		}
+		res, err := maelstrom.Run(ctx, o)
+		cancel()
+		require.NoError(t, err, workload)
+		require.Zero(t, res.OK, workload)
+		require.Empty(t, res.Verdict.Violations, workload)
+	}
+}
+
+func TestNodesHaveTheGivenNames(t *testing.T) {
+	t.Parallel()
+	o := options(t, "broadcast", "")
+	o.Nodes = maelstrom.Names{"west", "n7", "east"}
+	log, err := os.ReadFile(filepath.Join(runUntil(t, o, verdict.Pass).Dir, "east.log"))
+	require.NoError(t, err)
+	require.Equal(t, "east has started\n", string(log))
+}
+
+func TestRateZeroSendsNoRequests(t *testing.T) {
+	t.Parallel()
+	o := options(t, "lin-kv", "")
+	o.Rate = 0
+	res := runUntil(t, o, verdict.Vacuous)
+	require.EqualValues(t, 2*len(o.Nodes), res.Verdict.Evidence.Count("messages from and to clients"), "only init and its reply")
+}
+
 func TestSilentNode(t *testing.T) {
 	t.Parallel()
 	o := options(t, "echo", "")
-	o.Nodes, o.Bin, o.Args, o.Ready = 1, "/bin/sh", []string{"-c", "cat >/dev/null"}, 100*time.Millisecond
+	o.Nodes, o.Bin, o.Args, o.Ready = nodes(1), "/bin/sh", []string{"-c", "cat >/dev/null"}, 100*time.Millisecond
 	_, err := maelstrom.Run(t.Context(), o)
 	require.ErrorContains(t, err, "n0 did not answer init within 100ms")
 }
@@ -215,8 +261,8 @@ func TestMistakesNameTheFlag(t *testing.T) {
 	for flag, change := range map[string]func(*maelstrom.Options){
 		"workload":           func(o *maelstrom.Options) { o.Workload = "linkv" },
 		"bin":                func(o *maelstrom.Options) { o.Bin = o.Dir },
-		"node-count":         func(o *maelstrom.Options) { o.Nodes = 0 },
-		"nemesis":            func(o *maelstrom.Options) { o.Nodes, o.Nemesis = 1, []string{"partition"} },
+		"nodes":              func(o *maelstrom.Options) { o.Nodes = nil },
+		"nemesis":            func(o *maelstrom.Options) { o.Nodes, o.Nemesis = nodes(1), []string{"partition"} },
 		"time-limit":         func(o *maelstrom.Options) { o.TimeLimit, o.Nemesis = time.Millisecond, []string{"kill"} },
 		"topology":           func(o *maelstrom.Options) { o.Topology = "ring" },
 		"availability":       func(o *maelstrom.Options) { o.Availability = 99 },

@@ -22,7 +22,10 @@ func (stateless) Probe() driver.Op                              { return driver.
 func (stateless) Final(context.Context, workload.Session) error { return nil }
 
 // echo is the workload in which a node returns what it is sent.
-type echo struct{ stateless }
+type echo struct {
+	stateless
+	nodes Names
+}
 
 // echoRequest is the text to send. Its result is the canonical JSON that came back.
 type echoRequest string
@@ -45,7 +48,7 @@ func (w echo) Check(_ context.Context, run *workload.Run) *workload.Checked {
 	for i := range run.Entries {
 		e := &run.Entries[i]
 		if sent := string(encode(e.Op.Custom)); e.Outcome == history.OK && e.Result.Custom != sent {
-			f.add("changed", fmt.Sprintf("%s was sent %s, but returned %s", nodeName(e.Node), sent, excerpt(e.Result.Custom.(string))), e)
+			f.add("changed", fmt.Sprintf("%s was sent %s, but returned %s", w.nodes.name(uint64(e.Node)), sent, excerpt(e.Result.Custom.(string))), e)
 		}
 	}
 	return f.Checked("Checked that each reply repeats its request.")
@@ -85,4 +88,15 @@ func (w uniqueIDs) Check(_ context.Context, run *workload.Run) *workload.Checked
 		}
 	}
 	return f.Checked("Checked that no ID was generated twice.")
+}
+
+// idle is the workload of a run with the rate 0, in which the nodes only talk to each other.
+type idle struct{ stateless }
+
+func (idle) Step(context.Context, workload.Session) {}
+
+func (w idle) Check(_ context.Context, run *workload.Run) *workload.Checked {
+	f := newFindings(w.name, run)
+	f.Require("requests", 0, 1, "with --rate 0 the clients send none, so only the logs show what the nodes did")
+	return f.Checked("Checked only that the nodes kept running and followed the protocol.")
 }

@@ -58,7 +58,7 @@ func newSystem(o *Options, dir string) *system {
 	return s
 }
 
-func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data", nodeName(id)) }
+func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data", s.Nodes.name(id)) }
 
 // nodeError is an error that a node has caused. Run adds the node's last output when the node has
 // ended, since some of it may still be in the pipe when the error occurs.
@@ -71,13 +71,13 @@ func (e *nodeError) Error() string { return e.text }
 
 // blame returns a fatal error about a node.
 func (s *system) blame(id uint64, format string, args ...any) error {
-	return &driver.FatalError{Err: &nodeError{id, nodeName(id) + " " + fmt.Sprintf(format, args...)}}
+	return &driver.FatalError{Err: &nodeError{id, s.Nodes.name(id) + " " + fmt.Sprintf(format, args...)}}
 }
 
 // Begin starts all nodes, and waits until they have answered init.
 func (s *system) Begin(ctx context.Context, log func(string)) error {
 	s.log = log
-	s.log(fmt.Sprintf("starting %s as %s; node 1 is n0", filepath.Base(s.Bin), strings.Join(s.router.nodeNames(), ", ")))
+	s.log(fmt.Sprintf("starting %s as %s; node 1 is %s", filepath.Base(s.Bin), strings.Join(s.Nodes, ", "), s.Nodes[0]))
 	var err error
 	if s.janitor, err = process.NewJanitor(filepath.Join(s.dir, "data")); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		if err := os.MkdirAll(s.dataDir(id), 0o755); err != nil {
 			return err
 		}
-		output, err := newNodeLog(filepath.Join(s.dir, nodeName(id)+".log"), maxLog)
+		output, err := newNodeLog(filepath.Join(s.dir, s.Nodes.name(id)+".log"), maxLog)
 		if err != nil {
 			return err
 		}
@@ -138,10 +138,10 @@ func (s *system) Target() nemesis.Target {
 
 func (s *system) Env(client int) driver.Env {
 	env := driver.Env{Dir: s.dir}
-	for id := 1; id <= s.Nodes; id++ {
+	for id := 1; id <= len(s.Nodes); id++ {
 		env.Nodes = append(env.Nodes, driver.Node{ID: id})
 	}
-	env.Node = env.Nodes[(client-1)%s.Nodes]
+	env.Node = env.Nodes[(client-1)%len(s.Nodes)]
 	return env
 }
 
@@ -227,7 +227,7 @@ func (s *system) condemn(id uint64, doom string) *proc {
 
 func (s *system) Start(_ context.Context, id uint64) error {
 	if s.running(id) != nil {
-		return fmt.Errorf("%s is running", nodeName(id))
+		return fmt.Errorf("%s is running", s.Nodes.name(id))
 	}
 	return s.spawn(s.prepare(id))
 }
@@ -235,7 +235,7 @@ func (s *system) Start(_ context.Context, id uint64) error {
 func (s *system) Kill(_ context.Context, id uint64) error {
 	p := s.condemn(id, "killed")
 	if p == nil {
-		return fmt.Errorf("%s is down", nodeName(id))
+		return fmt.Errorf("%s is down", s.Nodes.name(id))
 	}
 	err := p.group.Kill()
 	s.watch(p)
@@ -253,7 +253,7 @@ func (s *system) Resume(ctx context.Context, id uint64) error {
 func (s *system) signal(id uint64, kind events.Kind, send func(*process.Group) error) error {
 	p := s.running(id)
 	if p == nil {
-		return fmt.Errorf("%s is down", nodeName(id))
+		return fmt.Errorf("%s is down", s.Nodes.name(id))
 	}
 	if err := send(p.group); err != nil {
 		return err

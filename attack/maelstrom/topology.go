@@ -21,16 +21,16 @@ func tree(children int) func(a, b, n int) bool {
 }
 
 // neighbors returns the content of the topology message.
-func neighbors(topology string, n int) map[string][]string {
+func neighbors(topology string, nodes Names) map[string][]string {
 	adjacent, all := topologies[topology], map[string][]string{}
-	for a := range n {
+	for a := range nodes {
 		list := []string{}
-		for b := range n {
-			if a != b && adjacent(min(a, b), max(a, b), n) {
-				list = append(list, nodeName(b+1))
+		for b := range nodes {
+			if a != b && adjacent(min(a, b), max(a, b), len(nodes)) {
+				list = append(list, nodes[b])
 			}
 		}
-		all[nodeName(a+1)] = list
+		all[nodes[a]] = list
 	}
 	return all
 }

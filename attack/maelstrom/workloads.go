@@ -12,7 +12,7 @@ import (
 
 // workloads create the workloads from valid options.
 var workloads = map[string]func(*Options) (workload.Workload, error){
-	"echo":            func(*Options) (workload.Workload, error) { return echo{stateless{"echo", "echo"}}, nil },
+	"echo":            func(o *Options) (workload.Workload, error) { return echo{stateless{"echo", "echo"}, o.Nodes}, nil },
 	"unique-ids":      func(*Options) (workload.Workload, error) { return uniqueIDs{stateless{"unique-ids", "generate"}}, nil },
 	"broadcast":       newSet,
 	"g-set":           newSet,
@@ -26,11 +26,18 @@ var workloads = map[string]func(*Options) (workload.Workload, error){
 	},
 }
 
+// newWorkload returns the workload for valid options.
+func newWorkload(o *Options) (workload.Workload, error) {
+	if o.Rate == 0 {
+		return idle{stateless{o.Workload, initOnly}}, nil
+	}
+	return workloads[o.Workload](o)
+}
+
 // Workloads returns the names of the workloads.
 func Workloads() []string { return slices.Sorted(maps.Keys(workloads)) }
 
-// keyName numbers the keys of a workload. Many programs assume that keys are integers. The number 0
-// is left for the key of probes.
+// keyName numbers the keys of a workload. Many programs assume that keys are integers.
 func keyName(n int) string { return strconv.Itoa(n + 1) }
 
 // newSet returns a set whose final reads are repeated until they are complete, or until the
@@ -58,7 +65,7 @@ func newCounter(o *Options) (workload.Workload, error) {
 
 // wait returns the time between the end of the faults and the first final read.
 func (o *Options) wait() time.Duration {
-	if o.Workload == "g-counter" || o.Workload == "pn-counter" {
+	if o.Rate > 0 && (o.Workload == "g-counter" || o.Workload == "pn-counter") {
 		return o.Recovery
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,13 +15,19 @@ import (
 	"github.com/holdfastdb/holdfast/attack/maelstrom"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
+
+// maxNodesFile bounds the size of the file that --nodes-file names.
+const maxNodesFile = 1 << 20
 
 // maelstromFlags are the flags of `attack maelstrom`. They have Maelstrom's names and units.
 type maelstromFlags struct {
 	maelstrom.Options
-	concurrency, availability string
-	testCount                 int
+	concurrency, availability, nodesFile string
+	// nodeList and singleNodes have the values of --nodes and --node.
+	nodeList, singleNodes []string
+	nodeCount, testCount  int
 }
 
 func maelstromCommand(streams *style.Streams) *cobra.Command {
@@ -36,16 +43,8 @@ func maelstromCommand(streams *style.Streams) *cobra.Command {
 			"  holdfast attack maelstrom -w lin-kv --bin ./node --concurrency 2n --rate 100 --nemesis partition,kill",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
-			if dash := c.ArgsLenAtDash(); dash >= 0 {
-				args, o.Args = args[:dash], args[dash:]
-			}
-			if len(args) > 0 && args[0] == "test" {
-				args = args[1:]
-			}
-			if len(args) > 0 && args[0] == "serve" {
-				return exit.Usagef("open report.html in the directory of a run", "reports are files, and need no server")
-			} else if len(args) > 0 {
-				return exit.Usagef("put the arguments of the program after --", "unexpected argument %q", args[0])
+			if err := o.resolve(c, args); err != nil {
+				return err
 			}
 			t := newTerminal(streams)
 			t.json = wantsJSON(c)
@@ -58,12 +57,15 @@ func maelstromCommand(streams *style.Streams) *cobra.Command {
 
 func (o *maelstromFlags) register(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVarP(&o.Workload, "workload", "w", "", "the workload: "+strings.Join(maelstrom.Workloads(), ", "))
+	f.StringVarP(&o.Workload, "workload", "w", o.Workload, "the workload: "+strings.Join(maelstrom.Workloads(), ", "))
 	f.StringVar(&o.Bin, "bin", "", "the program that each node runs")
-	f.IntVar(&o.Nodes, "node-count", o.Nodes, "number of nodes")
+	f.IntVar(&o.nodeCount, "node-count", 0, "number of nodes, named n0, n1 and so on; overrides the flags that name nodes")
+	f.StringSliceVar(&o.nodeList, "nodes", nil, "names of the nodes (default "+strings.Join(o.Nodes, ",")+")")
+	f.StringArrayVarP(&o.singleNodes, "node", "n", nil, "name of one node; may be repeated")
+	f.StringVar(&o.nodesFile, "nodes-file", "", "file with the name of a node on each line")
 	f.StringVar(&o.concurrency, "concurrency", "1n", "number of clients; 2n means two per node")
 	f.Var(inUnits{&o.TimeLimit, time.Second}, "time-limit", "how long the clients run")
-	f.Float64Var(&o.Rate, "rate", o.Rate, "requests per second of all clients together")
+	f.Float64Var(&o.Rate, "rate", o.Rate, "requests per second of all clients together; with 0, they send none")
 	f.Var(inUnits{&o.Latency, time.Millisecond}, "latency", "mean delay of a message between servers")
 	f.StringVar(&o.LatencyDist, "latency-dist", o.LatencyDist, "distribution of the delay: constant, uniform or exponential")
 	f.StringSliceVar(&o.Nemesis, "nemesis", nil, "faults to inject: "+strings.Join(maelstrom.Faults(), ", "))
@@ -84,22 +86,90 @@ func (o *maelstromFlags) register(c *cobra.Command) {
 	f.Uint64Var(&o.Seed, "seed", 0, "seed for the faults and the requests (0 = random)")
 	f.StringVar(&o.Dir, "dir", o.Dir, "directory for saved runs")
 	// Maelstrom inherits these flags from Jepsen, and scripts may pass them.
-	for _, name := range []string{"no-ssh", "leave-db-running", "logging-json"} {
+	for _, name := range []string{"no-ssh", "leave-db-running", "logging-json", "strict-host-key-checking"} {
 		f.Bool(name, false, "ignored")
+		f.Lookup(name).Hidden = true
+	}
+	for _, name := range []string{"username", "password", "ssh-private-key"} {
+		f.String(name, "", "ignored")
 		f.Lookup(name).Hidden = true
 	}
 }
 
-func (o *maelstromFlags) run(ctx context.Context, t *terminal) (err error) {
+// resolve completes and validates the options, once the flags have been parsed.
+func (o *maelstromFlags) resolve(c *cobra.Command, args []string) (err error) {
+	if o.Args, err = programArguments(args, c.ArgsLenAtDash()); err != nil {
+		return err
+	}
 	if err := exit.CheckRange("--test-count", o.testCount, 1, 1_000_000, ""); err != nil {
 		return err
 	}
-	if o.Clients, err = maelstrom.ParseConcurrency(o.concurrency, o.Nodes); err != nil {
+	if o.Nodes, err = o.nodes(c); err != nil {
+		return flagMistake(err)
+	}
+	if o.Clients, err = maelstrom.ParseConcurrency(o.concurrency, len(o.Nodes)); err != nil {
 		return flagMistake(err)
 	}
 	if o.Availability, err = maelstrom.ParseAvailability(o.availability); err != nil {
 		return flagMistake(err)
 	}
+	o.Nemesis, o.ConsistencyModels = trimAll(o.Nemesis), trimAll(o.ConsistencyModels)
+	return flagMistake(o.Validate())
+}
+
+// programArguments returns the arguments for the nodes: those after the word test, as in Maelstrom,
+// and those after "--", whose position is dash, or -1.
+func programArguments(args []string, dash int) ([]string, error) {
+	if dash < 0 {
+		dash = len(args)
+	}
+	for _, arg := range args[:dash] {
+		// A command in the Gossip Glomers has "–-nemesis". Maelstrom passes that to the program, and
+		// so tests without the faults that the user asked for.
+		if strings.HasPrefix(arg, "–") || strings.HasPrefix(arg, "—") {
+			return nil, exit.Usagef("write --"+strings.TrimLeft(arg, "–—-")+" with two hyphens", "%q begins with a typographic dash", arg)
+		}
+	}
+	switch {
+	case dash == 0:
+		return args, nil
+	case args[0] == "test":
+		return args[1:], nil
+	case args[0] == "serve":
+		return nil, exit.Usagef("open report.html in the directory of a run", "reports are files, and need no server")
+	}
+	return nil, exit.Usagef("put the arguments of the program after --", "unexpected argument %q", args[0])
+}
+
+// nodes returns the names of the nodes. As in Maelstrom, --node-count overrides the flags that name
+// nodes, and those add up.
+func (o *maelstromFlags) nodes(c *cobra.Command) (maelstrom.Names, error) {
+	given := c.Flags().Changed
+	if given("node-count") {
+		return maelstrom.Numbered(o.nodeCount)
+	}
+	if !given("nodes-file") && !given("nodes") && !given("node") {
+		return o.Nodes, nil
+	}
+	var file []byte
+	if given("nodes-file") {
+		var err error
+		if file, err = bounded.ReadFile(o.nodesFile, maxNodesFile); err != nil {
+			return nil, driver.Within(err, "nodes-file")
+		}
+	}
+	return slices.Concat(strings.Fields(string(file)), trimAll(o.nodeList), o.singleNodes), nil
+}
+
+// trimAll removes the spaces around the elements of a list such as "a, b".
+func trimAll(list []string) []string {
+	for i := range list {
+		list[i] = strings.TrimSpace(list[i])
+	}
+	return list
+}
+
+func (o *maelstromFlags) run(ctx context.Context, t *terminal) error {
 	o.Log, o.Progress = t.log, t.progress
 	for run := 1; ; run++ {
 		res, err := maelstrom.Run(ctx, o.Options)
