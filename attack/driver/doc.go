@@ -12,4 +12,6 @@
 //	          run, even if a server redirects the client elsewhere.
 //	DRIVER-4  Do returns soon after its context ends. A late response is never taken for the
 //	          response to a later operation.
+//	DRIVER-5  A failed TLS handshake means that the request was not sent. If it points to wrong
+//	          settings and no server has answered the client yet, it also ends the run.
 package driver

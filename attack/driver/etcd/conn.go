@@ -74,7 +74,8 @@ func (c *conn) ready(ctx context.Context) (cc *grpc.ClientConn, err error) {
 	return cc, err
 }
 
-// connect gives gRPC a single socket, so that it neither reconnects nor backs off by itself.
+// connect gives gRPC a single socket, so that it neither reconnects nor backs off by itself. If the
+// settings ask for TLS, the socket already has it.
 func (c *conn) connect(ctx context.Context) (*grpc.ClientConn, error) {
 	socket, err := c.dial(ctx, c.address)
 	if err != nil {
@@ -106,9 +107,19 @@ func (c *conn) connect(ctx context.Context) (*grpc.ClientConn, error) {
 		if state == connectivity.TransientFailure || !cc.WaitForStateChange(ctx, state) {
 			cc.Close()
 			socket.Close()
-			return nil, fmt.Errorf("%s did not complete the gRPC handshake", c.address)
+			return nil, c.handshakeError(socket)
 		}
 	}
+}
+
+// handshakeError explains why gRPC has not become ready on a socket, which is closed. gRPC hides the
+// errors of the socket, but one with a rejected TLS handshake repeats its error on each Read.
+func (c *conn) handshakeError(socket net.Conn) error {
+	_, err := socket.Read(make([]byte, 1))
+	if _, rejected := errors.AsType[*driver.FailedError](err); rejected {
+		return err
+	}
+	return fmt.Errorf("%s did not complete the gRPC handshake", c.address)
 }
 
 // call makes a unary call, and decodes the top level of the response.

@@ -19,6 +19,8 @@ const (
 type Driver struct {
 	// Port is the name of the client port. The default is the first.
 	Port string `yaml:"port"`
+	// TLS, if it is not nil, secures all connections.
+	TLS *driver.TLS `yaml:"tls"`
 	// Reads is Linearizable (the default) or Serializable.
 	Reads string `yaml:"reads"`
 	// TTL is the TTL of the lease of a lock, in whole seconds. The default is 2 seconds.
@@ -41,6 +43,9 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	if err := driver.CheckPort(d.Port, ports); err != nil {
 		return err
 	}
+	if err := d.TLS.Validate(); err != nil {
+		return err
+	}
 	return driver.CheckKinds("etcd", kinds)
 }
 
@@ -49,5 +54,10 @@ func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) 
 	if err := d.Validate(env.Ports, nil); err != nil {
 		return nil, err
 	}
+	dial, err := d.TLS.Dialer(env, "h2")
+	if err != nil {
+		return nil, err
+	}
+	env.Dial = dial
 	return &client{settings: d, conn: newConn(d, env)}, nil
 }

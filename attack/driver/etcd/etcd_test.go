@@ -173,3 +173,8 @@ func FuzzDecode(f *testing.F) {
 		require.Equal(t, string(data), e.value)
 	})
 }
+
+func TestTLS(t *testing.T) {
+	f := newFake(t, func(string, fields) (message, error) { return nil, nil })
+	drivertest.TLS(t, f.dial, func(settings *driver.TLS) driver.Driver { return &Driver{TLS: settings} })
+}

@@ -3,6 +3,7 @@ package http
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -91,6 +92,9 @@ func exchange(socket net.Conn, request *http.Request) (r response, reusable bool
 	}
 	if limited.N == 0 {
 		return r, false, errTooLarge
+	}
+	if _, unsent := errors.AsType[*driver.FailedError](err); unsent {
+		return r, false, err // The server has rejected the TLS handshake.
 	}
 	if err != nil {
 		// The errors of net/http quote malformed lines in full.

@@ -17,6 +17,8 @@ import (
 type Driver struct {
 	// Port is the name of the HTTP port. The default is the first.
 	Port string `yaml:"port"`
+	// TLS, if it is not nil, secures all connections.
+	TLS *driver.TLS `yaml:"tls"`
 	// Headers are sent with every request.
 	Headers map[string]string `yaml:"headers"`
 	// Failed lists the statuses that are definite errors.
@@ -76,6 +78,9 @@ func (d *Driver) request(kind driver.Kind) *Request {
 // Validate implements driver.Validator.
 func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	if err := driver.CheckPort(d.Port, ports); err != nil {
+		return err
+	}
+	if err := d.TLS.Validate(); err != nil {
 		return err
 	}
 	if err := checkHeaders(d.Headers, []string{"key", "client"}); err != nil {
@@ -187,5 +192,10 @@ func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) 
 	if err := d.Validate(env.Ports, nil); err != nil {
 		return nil, err
 	}
+	dial, err := d.TLS.Dialer(env)
+	if err != nil {
+		return nil, err
+	}
+	env.Dial = dial
 	return &client{settings: d, env: env, conn: conn{dial: env.Dial, address: env.Address(d.Port)}}, nil
 }

@@ -216,3 +216,11 @@ func FuzzLookup(f *testing.F) {
 		}
 	})
 }
+
+func TestTLS(t *testing.T) {
+	drivertest.TLS(t, serve(t, func(http.ResponseWriter, *http.Request) {}), func(settings *driver.TLS) driver.Driver {
+		d := parse(t, plain)
+		d.TLS = settings
+		return d
+	})
+}

@@ -21,6 +21,8 @@ const (
 type Driver struct {
 	// Port is the name of the server's port, or of the sentinel's. The default is the first.
 	Port string `yaml:"port"`
+	// TLS, if it is not nil, secures all connections.
+	TLS *driver.TLS `yaml:"tls"`
 	// Mode is Plain (the default), Sentinel or Cluster.
 	Mode string `yaml:"mode"`
 	// Primary is the name under which the sentinels monitor the primary.
@@ -57,6 +59,9 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	if err := driver.CheckPort(d.Port, ports); err != nil {
 		return err
 	}
+	if err := d.TLS.Validate(); err != nil {
+		return err
+	}
 	return driver.CheckKinds("redis", kinds)
 }
 
@@ -65,5 +70,10 @@ func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) 
 	if err := d.Validate(env.Ports, nil); err != nil {
 		return nil, err
 	}
+	dial, err := d.TLS.Dialer(env)
+	if err != nil {
+		return nil, err
+	}
+	env.Dial = dial
 	return &client{settings: d, router: newRouter(d, env), owner: rand.Text()}, nil
 }

@@ -223,3 +223,7 @@ func FuzzParser(f *testing.F) {
 		require.Equal(t, string(data), r.elements[0].text)
 	})
 }
+
+func TestTLS(t *testing.T) {
+	drivertest.TLS(t, newFake().dial, func(settings *driver.TLS) driver.Driver { return &Driver{TLS: settings} })
+}
