@@ -112,8 +112,8 @@ func (c *conn) connect(ctx context.Context) (*grpc.ClientConn, error) {
 	}
 }
 
-// handshakeError explains why gRPC has not become ready on a socket, which is closed. gRPC hides the
-// errors of the socket, but one with a rejected TLS handshake repeats its error on each Read.
+// handshakeError explains why gRPC has not become ready on a socket, which is closed. gRPC hides
+// the socket's errors, but after a rejected TLS handshake every Read returns the same error.
 func (c *conn) handshakeError(socket net.Conn) error {
 	_, err := socket.Read(make([]byte, 1))
 	if _, rejected := errors.AsType[*driver.FailedError](err); rejected {

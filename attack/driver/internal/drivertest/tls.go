@@ -83,7 +83,7 @@ func behindTLS(t *testing.T, config *tls.Config, plain Server) Server {
 	})
 }
 
-// TLS checks the setting tls of a driver, with a server that accepts the operation Write (DRIVER-5).
+// TLS checks the setting tls of a driver, with a server that accepts Write (DRIVER-5).
 func TLS(t *testing.T, plain Server, newDriver func(*driver.TLS) driver.Driver) {
 	dir := t.TempDir()
 	config := &tls.Config{Certificates: []tls.Certificate{certificate(t, dir, "server", "node1.test")}}
