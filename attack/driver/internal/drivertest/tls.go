@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -140,18 +139,22 @@ func TLS(t *testing.T, plain Server, newDriver func(*driver.TLS) driver.Driver) 
 
 	// Once the settings have worked, a rejected handshake only fails the operation.
 	for _, later := range []Server{stranger, knownClients} {
-		var first atomic.Pointer[net.Conn]
-		client := Open(t, newDriver(&driver.TLS{CA: "server.pem"}), env(func(ctx context.Context) (net.Conn, error) {
-			if first.Load() != nil {
+		var first net.Conn
+		redialed := false
+		client := Open(t, newDriver(&driver.TLS{CA: "server.pem"}), env(func(ctx context.Context) (_ net.Conn, err error) {
+			if first != nil {
+				redialed = true
 				return later(ctx)
 			}
-			conn, err := anyClient(ctx)
-			first.Store(&conn)
-			return conn, err
+			first, err = anyClient(ctx)
+			return first, err
 		}))
 		client.Must(Write)
-		(*first.Load()).Close()
-		_, _ = client.Try(Write) // This operation may still use the closed connection.
+		first.Close()
+		// A client may need several operations to notice that its connection is closed.
+		for !redialed {
+			_, _ = client.Try(Write)
+		}
 		client.Expect(Write, "failed", "TLS handshake")
 	}
 }
