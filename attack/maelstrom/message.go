@@ -105,21 +105,20 @@ func canonical(raw json.RawMessage) string {
 	return string(encode(v))
 }
 
-// nodeName returns the name by which programs know the node with an ID.
-func nodeName[T int | uint64](id T) string { return "n" + strconv.Itoa(int(id)-1) }
-
-// numbered returns the number in a name such as n2 or c7.
+// numbered returns the number in a name such as c7.
 func numbered(name, prefix string) (int, bool) {
 	digits, ok := strings.CutPrefix(name, prefix)
 	n, err := strconv.Atoi(digits)
 	return n, ok && err == nil && n >= 0 && strconv.Itoa(n) == digits
 }
 
+// maxExcerpt is the number of bytes of a node's text that a message shows.
+const maxExcerpt = 300
+
 // excerpt shortens a node's text, and replaces the characters that could control a terminal.
 func excerpt[T ~string | ~[]byte](text T) string {
-	const most = 300
-	s := string(text[:min(len(text), most)])
-	if len(text) > most {
+	s := string(text[:min(len(text), maxExcerpt)])
+	if len(text) > maxExcerpt {
 		s += "…"
 	}
 	return strings.Map(func(r rune) rune {

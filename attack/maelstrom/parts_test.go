@@ -51,7 +51,7 @@ func TestSeqKVIsStaleButMonotonic(t *testing.T) {
 	s, random := newServices(1)["seq-kv"], rand.New(rand.NewPCG(1, 1))
 	seen, latest, stale := map[string]int{}, 0, 0
 	for i := range 2000 {
-		sender := nodeName(1 + random.IntN(5))
+		sender := fmt.Sprint("n", random.IntN(5))
 		switch random.IntN(4) {
 		case 0:
 			reply := ask(s, sender, `{"type":"cas","key":"k","from":%d,"to":%d,"create_if_not_exists":true}`, seen[sender], seen[sender]+1)
@@ -96,14 +96,19 @@ func TestTimestampsAscend(t *testing.T) {
 	require.Less(t, ask(s, "n0", `{"type":"ts"}`)["ts"], ask(s, "n1", `{"type":"ts"}`)["ts"])
 }
 
+func nodes(count int) Names {
+	names, _ := Numbered(count)
+	return names
+}
+
 func TestTopologies(t *testing.T) {
 	require.Equal(t, map[string][]string{
 		"n0": {"n1", "n3"}, "n1": {"n0", "n2", "n4"}, "n2": {"n1"}, "n3": {"n0", "n4"}, "n4": {"n1", "n3"},
-	}, neighbors("grid", 5))
-	require.Equal(t, []string{"n0", "n4", "n5", "n6"}, neighbors("tree3", 9)["n1"])
+	}, neighbors("grid", nodes(5)))
+	require.Equal(t, []string{"n0", "n4", "n5", "n6"}, neighbors("tree3", nodes(9))["n1"])
 	for name := range topologies {
 		for n := 1; n <= 26; n++ {
-			all, reached := neighbors(name, n), map[string]bool{}
+			all, reached := neighbors(name, nodes(n)), map[string]bool{}
 			for queue := []string{"n0"}; len(queue) > 0; queue = queue[1:] {
 				if !reached[queue[0]] {
 					reached[queue[0]], queue = true, append(queue, all[queue[0]]...)
@@ -114,13 +119,14 @@ func TestTopologies(t *testing.T) {
 	}
 }
 
-// testRouter returns a router with two nodes that have read init.
+// testRouter returns a router with two nodes that have answered init.
 func testRouter(t testing.TB) (*router, [3]*mailbox) {
-	r := newRouter(&Options{Nodes: 2, Clients: 2, LatencyDist: "constant"}, nil)
+	r := newRouter(&Options{Nodes: nodes(2), Clients: 2, LatencyDist: "constant"}, nil)
 	t.Cleanup(r.close)
 	boxes := [3]*mailbox{nil, newMailbox(), newMailbox()}
 	for id := uint64(1); id <= 2; id++ {
-		r.attach(id, boxes[id], 0)
+		r.attach(id, boxes[id])
+		boxes[id].admitPeers()
 		require.Equal(t, "init", boxes[id].take().body().text("type"))
 	}
 	return r, boxes
@@ -130,7 +136,7 @@ func testRouter(t testing.TB) (*router, [3]*mailbox) {
 func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 	r, boxes := testRouter(t)
 	send := func(from uint64, dest, kind string) {
-		require.NoError(t, r.route(from, boxes[from], message{Src: nodeName(from), Dest: dest, Body: encode(fields{"type": kind, "msg_id": 7})}))
+		require.NoError(t, r.route(from, boxes[from], message{Src: r.nodes.name(from), Dest: dest, Body: encode(fields{"type": kind, "msg_id": 7})}))
 	}
 	link := relay.Link{From: 1, To: 2}
 	r.Set(map[relay.Link]relay.Rule{link: {Hold: relay.HoldForth}})
@@ -152,18 +158,27 @@ func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 }
 
 // MAEL-1
-func TestARestartedNodeReadsInitBeforeItHearsItsPeers(t *testing.T) {
+func TestPeersWaitUntilANodeIsInitialized(t *testing.T) {
 	r, boxes := testRouter(t)
-	send := func(kind string) {
-		require.NoError(t, r.route(1, boxes[1], message{Src: "n0", Dest: "n1", Body: encode(fields{"type": kind})}))
+	send := func(from uint64, dest, kind string) {
+		require.NoError(t, r.route(from, boxes[from], message{Src: r.nodes.name(from), Dest: dest, Body: encode(fields{"type": kind})}))
 	}
-	restarted := newMailbox()
-	r.attach(2, restarted, time.Hour)
-	send("too early")
-	r.initialized(2)
-	send("in time")
-	require.Equal(t, "init", restarted.take().body().text("type"))
-	require.Equal(t, "in time", restarted.take().body().text("type"))
+	expect := func(kinds ...string) {
+		for _, kind := range kinds {
+			require.Equal(t, kind, boxes[2].take().body().text("type"))
+		}
+	}
+	for _, admit := range []func(){func() { boxes[2].admitPeers() }, func() { send(2, "n0", "question") }} {
+		boxes[2] = newMailbox()
+		r.attach(2, boxes[2])
+		send(1, "n1", "first")
+		send(1, "n1", "second")
+		send(2, "lin-tso", "ts")
+		expect("init", "ts_ok")
+		admit()
+		send(1, "n1", "third")
+		expect("first", "second", "third")
+	}
 }
 
 func TestANodeOrServiceMayAnswerAForwardedRequest(t *testing.T) {
@@ -274,7 +289,7 @@ func TestKafkaCheck(t *testing.T) {
 		entries entries
 	}{
 		{"", entries{send(1, 10), list(10), send(2, 20), final(), final(10, 1, 20, 2)}},
-		{"", entries{send(1, 0), send(2, 1), commit(0), list(1), list(0), final(1, 2)}},
+		{"", entries{send(1, 0), send(2, 1), commit(0), list(1), list(0), final(0, 1, 1, 2)}},
 		{"", entries{send(1, 0), unanswered(2, history.Unknown), unanswered(3, history.Unknown), final(0, 1, 1, 3)}},
 		{"offset-reused", entries{send(1, 0), send(2, 0), final(0, 1)}},
 		{"duplicate", entries{send(1, 0), final(0, 1, 1, 1)}},
@@ -282,9 +297,11 @@ func TestKafkaCheck(t *testing.T) {
 		{"poll-order", entries{send(1, 0), send(2, 1), final(1, 2, 0, 1)}},
 		{"skipped", entries{send(1, 0), send(2, 1), send(3, 2), final(0, 1, 2, 3), final(0, 1, 1, 2)}},
 		{"lost", entries{send(1, 0), send(2, 1), final(0, 1)}},
+		{"lost", entries{send(1, 0), commit(0), final()}},
+		{"skipped", entries{send(1, 0), send(2, 1), commit(0), final(1, 2), final(0, 1)}},
 		{"unexpected", entries{final(0, 1), send(1, 0)}},
 		{"failed-send", entries{unanswered(1, history.Failed), final(0, 1)}},
-		{"committed-ahead", entries{send(1, 0), send(2, 1), list(1), commit(1)}},
+		{"committed-ahead", entries{send(1, 0), send(2, 1), list(1), commit(1), final(0, 1, 1, 2)}},
 	} {
 		var got []string
 		for _, v := range checkKafka(&workload.Run{Entries: sequential(c.entries...)}, true).Case.Violations {

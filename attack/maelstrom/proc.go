@@ -1,14 +1,12 @@
 package maelstrom
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
-	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver/wire"
 	"github.com/holdfastdb/holdfast/attack/process"
@@ -23,9 +21,6 @@ const (
 	WorkloadVariable = "HOLDFAST_WORKLOAD"
 )
 
-// restartGrace is how long a restarted node may take to answer init before its peers reach it.
-const restartGrace = time.Second
-
 // proc is one process of a node, from its start to its end.
 type proc struct {
 	id    uint64
@@ -39,8 +34,10 @@ type proc struct {
 	ready, gone chan struct{}
 	// alive ends together with gone, or when the protocol is broken.
 	alive context.Context
-	// initialized is set once init has been answered, and doomed once a power loss has begun.
-	initialized, doomed atomic.Bool
+	// initialized is set once init has been answered.
+	initialized atomic.Bool
+	// doom names the fault that is about to kill the process. The lock of the system guards it.
+	doom string
 }
 
 // awaited returns the type of the message that keeps the process from being ready.
@@ -61,19 +58,23 @@ func closeAll(files ...*os.File) {
 }
 
 // prepare connects the next process of a node to the network.
-func (s *system) prepare(id uint64, grace time.Duration) *proc {
+func (s *system) prepare(id uint64) *proc {
 	p := &proc{id: id, box: newMailbox(), ready: make(chan struct{}), gone: make(chan struct{})}
-	p.init = s.router.attach(id, p.box, grace)
+	p.init = s.router.attach(id, p.box)
 	return p
 }
 
 func (s *system) spawn(p *proc) error {
 	stdin, ourStdin, err1 := os.Pipe()
 	ourStdout, stdout, err2 := os.Pipe()
-	stderr, err3 := s.openStderr(p.id)
-	defer closeAll(stdin, stdout, stderr)
+	defer closeAll(stdin, stdout)
 	p.stdin, p.stdout = ourStdin, ourStdout
-	err := errors.Join(err1, err2, err3)
+	var stderr io.Writer = s.logs[p.id]
+	shown := &lineWriter{show: func(line string) { s.log(s.Nodes.name(p.id) + ": " + line) }}
+	if s.LogStderr {
+		stderr = io.MultiWriter(stderr, shown)
+	}
+	err := errors.Join(err1, err2)
 	if err == nil {
 		p.group, err = process.Spawn(process.Command{
 			Argv:  append([]string{s.Bin}, s.Args...),
@@ -84,7 +85,7 @@ func (s *system) spawn(p *proc) error {
 	if err != nil {
 		p.closePipes()
 		p.box.close()
-		return fmt.Errorf("cannot start %s: %w", nodeName(p.id), err)
+		return fmt.Errorf("cannot start %s: %w", s.Nodes.name(p.id), err)
 	}
 	var end context.CancelFunc
 	p.alive, end = context.WithCancel(s.broken)
@@ -99,39 +100,12 @@ func (s *system) spawn(p *proc) error {
 	s.workers.Go(func() {
 		s.listen(p)
 		<-p.group.Done()
+		shown.flush()
 		end()
 		p.closePipes()
 		close(p.gone)
 	})
 	return nil
-}
-
-// openStderr returns the file for a node's standard error: its log file or, if the lines are to be
-// shown, a pipe that leads there.
-func (s *system) openStderr(id uint64) (*os.File, error) {
-	file, err := os.OpenFile(s.logFile(id), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil || !s.LogStderr {
-		return file, err
-	}
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	s.workers.Go(func() {
-		defer closeAll(r, file)
-		lines := bufio.NewReader(io.TeeReader(r, file))
-		for continued := false; ; {
-			line, more, err := lines.ReadLine()
-			if err != nil {
-				return
-			}
-			if !continued {
-				s.log(nodeName(id) + ": " + excerpt(line))
-			}
-			continued = more
-		}
-	})
-	return w, nil
 }
 
 // feed writes the messages for a process to its standard input.
@@ -187,19 +161,25 @@ func (s *system) greet(p *proc) {
 			return
 		}
 	}
-	s.router.initialized(p.id)
+	p.box.admitPeers()
 	close(p.ready)
 }
 
-// watch waits for the end of a process, and records an exit unless a fault has ended it.
+// watch waits for the end of a process, and marks its node as down. The end counts as an exit
+// unless a fault has caused it (MAEL-7). Further calls do nothing.
 func (s *system) watch(p *proc) {
 	<-p.group.Done()
 	p.box.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.procs[p.id] == p && !(p.doomed.Load() && p.group.Killed()) {
-		delete(s.procs, p.id)
-		s.exits = append(s.exits, process.Exit{Node: p.id, Status: p.group.Status(), Output: s.Output(p.id)})
-		s.course.Add(events.Event{Kind: events.Down, Node: int(p.id), Name: p.group.Status()})
+	if s.procs[p.id] != p {
+		return
 	}
+	delete(s.procs, p.id)
+	how := p.doom
+	if how == "" || !p.group.Killed() {
+		how = p.group.Status()
+		s.exits = append(s.exits, process.Exit{Node: p.id, Status: how, Output: s.Output(p.id)})
+	}
+	s.course.Add(events.Event{Kind: events.Down, Node: int(p.id), Name: how})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
-	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -34,6 +33,8 @@ type system struct {
 	breakBy context.CancelCauseFunc
 	// janitor removes the data directories if this process is killed.
 	janitor *process.Janitor
+	// logs does not change once a process has started.
+	logs map[uint64]*nodeLog
 	// workers are the goroutines of all processes.
 	workers sync.WaitGroup
 
@@ -44,7 +45,10 @@ type system struct {
 }
 
 func newSystem(o *Options, dir string) *system {
-	s := &system{Options: o, dir: dir, course: course.New(), procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{}}
+	s := &system{
+		Options: o, dir: dir, course: course.New(),
+		logs: map[uint64]*nodeLog{}, procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{},
+	}
 	s.broken, s.breakBy = context.WithCancelCause(context.Background())
 	s.router = newRouter(o, func(event string, m message) {
 		if event == "send" && o.LogSend || event == "recv" && o.LogReceive {
@@ -54,18 +58,26 @@ func newSystem(o *Options, dir string) *system {
 	return s
 }
 
-func (s *system) logFile(id uint64) string { return filepath.Join(s.dir, nodeName(id)+".log") }
-func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data", nodeName(id)) }
+func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data", s.Nodes.name(id)) }
 
-// blame returns an error about a node, with the node's last output.
+// nodeError is an error that a node has caused. Run adds the node's last output when the node has
+// ended, since some of it may still be in the pipe when the error occurs.
+type nodeError struct {
+	id   uint64
+	text string
+}
+
+func (e *nodeError) Error() string { return e.text }
+
+// blame returns a fatal error about a node.
 func (s *system) blame(id uint64, format string, args ...any) error {
-	return driver.Fatalf("%s %s%s", nodeName(id), fmt.Sprintf(format, args...), engine.LastOutput(s.Output(id)))
+	return &driver.FatalError{Err: &nodeError{id, s.Nodes.name(id) + " " + fmt.Sprintf(format, args...)}}
 }
 
 // Begin starts all nodes, and waits until they have answered init.
 func (s *system) Begin(ctx context.Context, log func(string)) error {
 	s.log = log
-	s.log(fmt.Sprintf("starting %s as %s; node 1 is n0", filepath.Base(s.Bin), strings.Join(s.router.nodeNames(), ", ")))
+	s.log(fmt.Sprintf("starting %s as %s; node 1 is %s", filepath.Base(s.Bin), strings.Join(s.Nodes, ", "), s.Nodes[0]))
 	var err error
 	if s.janitor, err = process.NewJanitor(filepath.Join(s.dir, "data")); err != nil {
 		return err
@@ -76,6 +88,11 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		if err := os.MkdirAll(s.dataDir(id), 0o755); err != nil {
 			return err
 		}
+		output, err := newNodeLog(filepath.Join(s.dir, s.Nodes.name(id)+".log"), maxLog)
+		if err != nil {
+			return err
+		}
+		s.logs[id] = output
 		if slices.Contains(s.Nemesis, string(nemesis.PowerLoss)) {
 			d, err := disk.New(s.dataDir(id), disk.Options{Seed: s.Seed + id})
 			if err != nil {
@@ -83,7 +100,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 			}
 			s.disks[id] = d
 		}
-		procs = append(procs, s.prepare(id, 0))
+		procs = append(procs, s.prepare(id))
 	}
 	for _, p := range procs {
 		if err := s.spawn(p); err != nil {
@@ -121,10 +138,10 @@ func (s *system) Target() nemesis.Target {
 
 func (s *system) Env(client int) driver.Env {
 	env := driver.Env{Dir: s.dir}
-	for id := 1; id <= s.Nodes; id++ {
+	for id := 1; id <= len(s.Nodes); id++ {
 		env.Nodes = append(env.Nodes, driver.Node{ID: id})
 	}
-	env.Node = env.Nodes[(client-1)%s.Nodes]
+	env.Node = env.Nodes[(client-1)%len(s.Nodes)]
 	return env
 }
 
@@ -134,7 +151,12 @@ func (s *system) Exits() []process.Exit {
 	return slices.Clone(s.exits)
 }
 
-func (s *system) Output(id uint64) string { return process.Tail(s.logFile(id)) }
+func (s *system) Output(id uint64) string {
+	if output := s.logs[id]; output != nil {
+		return process.LastLines(output.recent.String())
+	}
+	return ""
+}
 
 func (s *system) Observed() (c verdict.Case) {
 	t := s.router.counts()
@@ -148,12 +170,15 @@ func (s *system) Observed() (c verdict.Case) {
 
 func (s *system) Close(keep bool) (err error) {
 	for _, id := range s.Running() {
-		if p := s.claim(id); p != nil {
+		if p := s.condemn(id, "killed"); p != nil {
 			err = errors.Join(err, p.group.Kill())
 		}
 	}
 	s.workers.Wait()
 	s.router.close()
+	for _, output := range s.logs {
+		output.close()
+	}
 	for _, d := range s.disks {
 		d.Close()
 	}
@@ -183,30 +208,38 @@ func (s *system) running(id uint64) *proc {
 	return s.procs[id]
 }
 
-// claim returns the process of a node, if it runs, and marks the node as down, so that the end of
-// the process does not count as an exit.
-func (s *system) claim(id uint64) *proc {
+// condemn announces that a fault is about to kill a node, and returns its process. It returns nil
+// if the node is down, or if its process has already ended by itself.
+func (s *system) condemn(id uint64, doom string) *proc {
+	p := s.running(id)
+	if p == nil {
+		return nil
+	}
+	if p.group.Ended() {
+		s.watch(p)
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.procs[id]
-	delete(s.procs, id)
+	p.doom = doom
 	return p
 }
 
 func (s *system) Start(_ context.Context, id uint64) error {
 	if s.running(id) != nil {
-		return fmt.Errorf("%s is running", nodeName(id))
+		return fmt.Errorf("%s is running", s.Nodes.name(id))
 	}
-	return s.spawn(s.prepare(id, restartGrace))
+	return s.spawn(s.prepare(id))
 }
 
 func (s *system) Kill(_ context.Context, id uint64) error {
-	p := s.claim(id)
+	p := s.condemn(id, "killed")
 	if p == nil {
-		return fmt.Errorf("%s is down", nodeName(id))
+		return fmt.Errorf("%s is down", s.Nodes.name(id))
 	}
-	s.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: "killed"})
-	return p.group.Kill()
+	err := p.group.Kill()
+	s.watch(p)
+	return err
 }
 
 func (s *system) Pause(ctx context.Context, id uint64) error {
@@ -220,7 +253,7 @@ func (s *system) Resume(ctx context.Context, id uint64) error {
 func (s *system) signal(id uint64, kind events.Kind, send func(*process.Group) error) error {
 	p := s.running(id)
 	if p == nil {
-		return fmt.Errorf("%s is down", nodeName(id))
+		return fmt.Errorf("%s is down", s.Nodes.name(id))
 	}
 	if err := send(p.group); err != nil {
 		return err
@@ -230,20 +263,20 @@ func (s *system) signal(id uint64, kind events.Kind, send func(*process.Group) e
 }
 
 func (s *system) LosePower(ctx context.Context, ids ...uint64) ([]process.PowerLoss, error) {
-	// The nodes still get requests while their syncs are stalled, so they are not claimed yet.
 	var nodes []process.Powered
+	var procs []*proc
 	for _, id := range ids {
 		node := process.Powered{ID: id, Disk: s.disks[id]}
-		if p := s.running(id); p != nil {
-			p.doomed.Store(true)
-			node.Group = p.group
+		if p := s.condemn(id, "power loss"); p != nil {
+			node.Group, procs = p.group, append(procs, p)
 		}
 		nodes = append(nodes, node)
 	}
 	losses, err := process.LosePower(ctx, nodes...)
-	for _, loss := range losses {
-		s.claim(loss.Node)
-		s.course.Add(events.Event{Kind: events.Down, Node: int(loss.Node), Name: "power loss"})
+	for _, p := range procs {
+		if p.group.Ended() {
+			s.watch(p)
+		}
 	}
 	return losses, err
 }

@@ -22,6 +22,7 @@ var requestTypes = map[driver.Kind]string{
 }
 
 // KeyFunc returns the JSON value for a key in an operation of some kind, or nil to omit the key.
+// In a transaction, the Text of that value must be the key.
 type KeyFunc func(kind driver.Kind, key string) any
 
 // Request returns the body for an operation, without msg_id. If keys is nil, keys are strings.
@@ -82,10 +83,13 @@ func isNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "nul
 // Check returns nil if body is a reply of the type requestType+"_ok". For an error reply it returns
 // an *Error, which is wrapped by driver.Failed if it is definite. Any other reply is a
 // *driver.FatalError.
+//
+// An error without a code has the code 0, because Maelstrom's Go library omits that value. An error
+// whose code is not an integer is not an *Error, and leaves the outcome unknown.
 func Check(requestType string, body json.RawMessage) error {
 	var reply struct {
 		Type string          `json:"type"`
-		Code *int            `json:"code"`
+		Code json.RawMessage `json:"code"`
 		Text json.RawMessage `json:"text"`
 	}
 	switch err := unmarshal(body, &reply); {
@@ -95,12 +99,13 @@ func Check(requestType string, body json.RawMessage) error {
 		return nil
 	case reply.Type != "error":
 		return malformed(requestType, body, fmt.Errorf(`its type must be "%s_ok" or "error"`, requestType))
-	case reply.Code == nil:
-		return malformed(requestType, body, errors.New(`it has no "code"`))
 	}
-	e := &Error{Code: *reply.Code}
+	e := &Error{Code: CodeTimeout}
 	if !isNull(reply.Text) {
 		e.Text = fmt.Sprintf("%.*s", maxText, Text(reply.Text))
+	}
+	if !isNull(reply.Code) && json.Unmarshal(reply.Code, &e.Code) != nil {
+		return fmt.Errorf("error %.*s (the code is not an integer): %s", maxText, reply.Code, e.Text)
 	}
 	if e.Definite() {
 		return driver.Failed(e, fmt.Sprintf("the protocol defines error %d (%s) as definite", e.Code, codeNames[e.Code]))
@@ -195,6 +200,8 @@ func elements(raw json.RawMessage) (values []string, isList bool) {
 	return values, true
 }
 
+// decodeSteps returns the steps of a request with the results of their reads. The reply must repeat
+// each step, or else the result of a read could be attributed to the wrong key (WIRE-4).
 func decodeSteps(request []driver.Step, reply [][]json.RawMessage) ([]driver.Step, error) {
 	if len(reply) != len(request) {
 		return nil, fmt.Errorf(`its "txn" has %d steps instead of %d`, len(reply), len(request))
@@ -204,11 +211,17 @@ func decodeSteps(request []driver.Step, reply [][]json.RawMessage) ([]driver.Ste
 		if len(reply[i]) != 3 || Text(reply[i][0]) != string(step.Kind) {
 			return nil, fmt.Errorf("step %d does not have the form [%q, key, value]", i+1, step.Kind)
 		}
+		key, value := reply[i][1], reply[i][2]
+		if Text(key) != step.Key {
+			return nil, fmt.Errorf("step %d has the key %.40s instead of %s", i+1, key, step.Key)
+		}
 		if step.Kind == driver.StepRead {
 			var isList bool
-			if step.Values, isList = elements(reply[i][2]); !isList {
-				step.Values = []string{Text(reply[i][2])}
+			if step.Values, isList = elements(value); !isList {
+				step.Values = []string{Text(value)}
 			}
+		} else if Text(value) != step.Value {
+			return nil, fmt.Errorf("step %d has the value %.40s instead of %s", i+1, value, step.Value)
 		}
 		steps[i] = step
 	}

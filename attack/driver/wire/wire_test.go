@@ -33,7 +33,7 @@ func TestRequest(t *testing.T) {
 	require.Equal(t, Body{"type": "read"}, body)
 }
 
-// WIRE-2, WIRE-3
+// WIRE-2, WIRE-3, WIRE-4
 func TestReply(t *testing.T) {
 	read := func(values ...string) driver.Result {
 		return driver.Result{Steps: []driver.Step{{Kind: driver.StepRead, Key: "x", Values: values}, steps[1]}}
@@ -55,7 +55,10 @@ func TestReply(t *testing.T) {
 		{driver.Write, `{"type":"error","code":0}`, "unknown", driver.Result{}},
 		{driver.Write, `{"type":"error","code":13}`, "unknown", driver.Result{}},
 		{driver.Write, `{"type":"error","code":1000}`, "unknown", driver.Result{}},
-		{driver.Write, `{"type":"error"}`, "fatal", driver.Result{}},
+		{driver.Write, `{"type":"error"}`, "unknown", driver.Result{}},
+		{driver.Write, `{"type":"error","code":null}`, "unknown", driver.Result{}},
+		{driver.Write, `{"type":"error","code":"11"}`, "unknown", driver.Result{}},
+		{driver.Read, `{"type":"error","text":"timed out"}`, "unknown", driver.Result{}},
 		{driver.Write, `{"type":"read_ok"}`, "fatal", driver.Result{}},
 		{driver.Members, `{"type":"read_ok","value":[1, "2"]}`, "ok", driver.Result{Values: []string{"1", "2"}}},
 		{driver.Members, `{"type":"read_ok","value":1}`, "fatal", driver.Result{}},
@@ -66,6 +69,9 @@ func TestReply(t *testing.T) {
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",5],["append","y",2]]}`, "ok", read("5")},
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",null],["append","y",2]]}`, "ok", read()},
 		{driver.Txn, `{"type":"txn_ok","txn":[["r","x"],["append","y",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","y",[1]],["append","y",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",[1]],["append","x",2]]}`, "fatal", driver.Result{}},
+		{driver.Txn, `{"type":"txn_ok","txn":[["r","x",[1]],["append","y",3]]}`, "fatal", driver.Result{}},
 		{driver.Txn, `{"type":"txn_ok","txn":[]}`, "fatal", driver.Result{}},
 	} {
 		result, err := Reply(driver.Op{Kind: c.kind, Steps: steps}, json.RawMessage(c.body))
