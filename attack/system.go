@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -33,7 +34,7 @@ type system struct {
 	test *Test
 	// scope has the addresses at which clients reach the nodes.
 	scope     *template.Scope
-	clientLog *os.File
+	clientLog *process.Log
 }
 
 func newSystem(t *Test, network cluster.Network, dir string, events *course.Course) (*system, error) {
@@ -56,7 +57,7 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 		return nil, err
 	}
 	s := &system{Cluster: c, test: t, scope: t.scope(c.Layout(), false)}
-	if s.clientLog, err = os.OpenFile(filepath.Join(dir, "clients.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
+	if s.clientLog, err = process.CreateLog(filepath.Join(dir, "clients.log")); err != nil {
 		return nil, errors.Join(err, c.Close(false))
 	}
 	return s, nil

@@ -47,7 +47,7 @@ type Cluster struct {
 type node struct {
 	Layout
 	program Program
-	log     *logFile
+	log     *process.Log
 	// disk and clock are nil unless the configuration asks for them.
 	disk  *disk.Disk
 	clock *clock.Clock
@@ -62,9 +62,10 @@ type node struct {
 	// starting is held from before the processes start until life is set.
 	starting sync.RWMutex
 	// The rest is guarded by Cluster.mu. life is nil while the node is down. wiped is set until the
-	// node serves, corrupted until the next wipe, and diskFailed until the next power loss.
-	life                         *life
-	wiped, corrupted, diskFailed bool
+	// node serves, corrupted until the next wipe, and diskBroken until the repair. If a call has
+	// failed by then, diskFailed is set until the next power loss.
+	life                                     *life
+	wiped, corrupted, diskBroken, diskFailed bool
 }
 
 // New creates the directories of the nodes and reserves their ports. It starts no node. An error
@@ -154,7 +155,7 @@ func (c *Cluster) equip(n *node) (err error) {
 			return fmt.Errorf("the file %q must be inside the node's directory: use a relative path without \"..\"", name)
 		}
 	}
-	if n.log, err = createLog(n.Dir+".log", maxLogBytes); err != nil {
+	if n.log, err = process.CreateLog(n.Dir + ".log"); err != nil {
 		return err
 	}
 	if c.cfg.Clocks {
@@ -207,7 +208,7 @@ func (c *Cluster) Output(id uint64) string {
 	if err != nil {
 		return ""
 	}
-	return n.log.tail()
+	return n.log.Tail()
 }
 
 func (c *Cluster) node(id uint64) (*node, error) {
@@ -271,7 +272,7 @@ func (c *Cluster) closeNode(n *node) error {
 		n.disk.Close()
 	}
 	if n.log != nil {
-		err = errors.Join(err, n.log.close())
+		err = errors.Join(err, n.log.Close())
 	}
 	return err
 }

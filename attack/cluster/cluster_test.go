@@ -5,11 +5,9 @@ package cluster
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -272,16 +270,4 @@ func TestFixNamesTheSettingThatForbidsNamespaces(t *testing.T) {
 	ubuntu := map[string]string{"kernel.apparmor_restrict_unprivileged_userns": "1"}
 	require.Contains(t, namespaceFix(func(name string) string { return ubuntu[name] }), "apparmor_restrict_unprivileged_userns=0")
 	require.NotContains(t, namespaceFix(func(string) string { return "" }), "sysctl")
-}
-
-func TestLogIsBounded(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "log")
-	l := must(createLog(path, 10))
-	for i := range 13 {
-		fmt.Fprintln(l, i%10)
-	}
-	require.NoError(t, l.close())
-	require.Equal(t, "5\n6\n7\n8\n9\n", string(must(os.ReadFile(path+".1"))))
-	require.Equal(t, "0\n1\n2\n", string(must(os.ReadFile(path))))
-	require.Contains(t, l.tail(), "9\n0\n1\n2")
 }

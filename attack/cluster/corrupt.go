@@ -46,7 +46,7 @@ func (c *Cluster) Corrupt(_ context.Context, id uint64, seed uint64) (damage str
 			n.disk.Forget(v.info)
 		}
 		c.markDamaged(n, true)
-		n.log.note("%s", damage)
+		n.log.Note("%s", damage)
 		return nil
 	})
 	return damage, err

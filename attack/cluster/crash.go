@@ -43,6 +43,12 @@ func (c *Cluster) ArmStart(id uint64, aim disk.Aim) {
 	}
 }
 
+// Unexplored reports whether a node has sites that an aim has not tried.
+func (c *Cluster) Unexplored(id uint64, aim disk.Aim) bool {
+	n := c.nodes[id-1]
+	return n.disk != nil && n.disk.Unexplored(aim)
+}
+
 // AwaitCrashPoint waits until one of the nodes has stopped at a crash point, or has taken too long
 // to reach one. It returns the site, or "". Kill or LosePower must follow.
 func (c *Cluster) AwaitCrashPoint(ctx context.Context, aim disk.Aim, ids ...uint64) string {
@@ -130,10 +136,12 @@ func (c *Cluster) record(n *node, crash Crash) {
 	} else {
 		what += "; a copy of the data is in " + crash.Copy
 	}
-	n.log.note("%s", strings.Join(append([]string{what}, crash.Undone...), "; "))
+	n.log.Note("%s", strings.Join(append([]string{what}, crash.Undone...), "; "))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.crashes, n.diskFailed = append(c.crashes, crash), n.diskFailed && !crash.Power
+	if c.crashes = append(c.crashes, crash); crash.Power {
+		n.diskBroken, n.diskFailed = false, false
+	}
 }
 
 // BreakDisk makes calls on a node's disk fail until RepairDisk. The node may then exit, until it
@@ -141,7 +149,7 @@ func (c *Cluster) record(n *node, crash Crash) {
 func (c *Cluster) BreakDisk(id uint64, f disk.Failure) {
 	n := c.nodes[id-1]
 	c.mu.Lock()
-	n.diskFailed = true
+	n.diskBroken = true
 	c.mu.Unlock()
 	n.disk.Break(f)
 }
@@ -152,6 +160,6 @@ func (c *Cluster) RepairDisk(id uint64) int {
 	failed := n.disk.Repair()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n.diskFailed = n.diskFailed && failed > 0
+	n.diskBroken, n.diskFailed = false, n.diskFailed || failed > 0 && n.diskBroken
 	return failed
 }

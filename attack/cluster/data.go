@@ -103,7 +103,7 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) (files int, err error) {
 			return err
 		}
 		c.markDamaged(n, false)
-		n.log.note("wiped %d files", files)
+		n.log.Note("wiped %d files", files)
 		return c.initialize(ctx, n)
 	})
 	return files, err

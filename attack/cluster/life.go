@@ -68,7 +68,7 @@ func (c *Cluster) Start(ctx context.Context, id uint64) error {
 			return err
 		}
 		if n.starts > 1 {
-			n.log.note("start number %d", n.starts)
+			n.log.Note("start number %d", n.starts)
 		}
 		n.starting.Lock()
 		defer n.starting.Unlock()
@@ -91,7 +91,7 @@ func (c *Cluster) watch(n *node, l *life) {
 	defer close(l.over)
 	<-l.group.Done()
 	closeAll(l.peers)
-	output := n.log.tail()
+	output := n.log.Tail()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A node may exit by itself just before it would have been killed.
@@ -110,7 +110,7 @@ func (c *Cluster) watch(n *node, l *life) {
 // excuse returns the fault that may make a node exit now. It requires Cluster.mu.
 func (n *node) excuse() process.Excuse {
 	switch {
-	case n.diskFailed:
+	case n.diskBroken || n.diskFailed:
 		return process.DiskError
 	case n.wiped || n.corrupted && !n.life.serving:
 		return process.Damaged

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -242,6 +243,13 @@ func (d *Disk) Arm(aim Aim) {
 	if d.points.armed == nil && (d.points.running || aim.beforeStart()) {
 		d.points.armed = d.points.newTrigger(aim, time.Now(), d.random.IntN)
 	}
+}
+
+// Unexplored reports whether there are sites that an aim has neither hit nor waited for.
+func (d *Disk) Unexplored(aim Aim) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.points.candidates(aim), func(s *site) bool { return s.crashes == 0 && s.cost[aim] <= 1 })
 }
 
 // Due reports whether the program has been stopped after Arm, or has taken too long to get to a

@@ -3,11 +3,11 @@ package engine
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
@@ -19,13 +19,13 @@ type journal struct {
 	ticker   sync.WaitGroup
 
 	mu    sync.Mutex
-	file  *os.File
+	file  *process.Log
 	phase string
 	began time.Time
 }
 
 func openJournal(cfg *Config, recorder *recorder) (*journal, error) {
-	file, err := os.Create(filepath.Join(cfg.Dir, "attack.log"))
+	file, err := process.CreateLog(filepath.Join(cfg.Dir, "attack.log"))
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ type Options struct {
 // Defaults returns the options of a run without flags. Bin is still to be set.
 func Defaults() Options {
 	return Options{
-		Workload: "lin-kv", Nodes: Names{"n1", "n2", "n3", "n4", "n5"},
+		Workload: "lin-kv", Nodes: Names{"n0", "n1", "n2", "n3", "n4"},
 		TimeLimit: time.Minute, Rate: 5, LatencyDist: "constant", NemesisInterval: 10 * time.Second,
 		Topology: "grid", ConsistencyModels: []string{string(consistency.StrictSerializable)},
 		Recovery: 10 * time.Second, Timeout: 5 * time.Second, Ready: 30 * time.Second, Dir: "runs",

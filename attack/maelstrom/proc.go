@@ -161,6 +161,9 @@ func (s *system) greet(p *proc) {
 			return
 		}
 	}
+	if d := s.disks[p.id]; d != nil {
+		d.Serving()
+	}
 	p.box.admitPeers()
 	close(p.ready)
 }

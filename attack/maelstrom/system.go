@@ -34,7 +34,7 @@ type system struct {
 	// janitor removes the data directories if this process is killed.
 	janitor *process.Janitor
 	// logs does not change once a process has started.
-	logs map[uint64]*nodeLog
+	logs map[uint64]*process.Log
 	// workers are the goroutines of all processes.
 	workers sync.WaitGroup
 
@@ -47,7 +47,7 @@ type system struct {
 func newSystem(o *Options, dir string) *system {
 	s := &system{
 		Options: o, dir: dir, course: course.New(),
-		logs: map[uint64]*nodeLog{}, procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{},
+		logs: map[uint64]*process.Log{}, procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{},
 	}
 	s.broken, s.breakBy = context.WithCancelCause(context.Background())
 	s.router = newRouter(o, func(event string, m message) {
@@ -88,7 +88,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		if err := os.MkdirAll(s.dataDir(id), 0o755); err != nil {
 			return err
 		}
-		output, err := newNodeLog(filepath.Join(s.dir, s.Nodes.name(id)+".log"), maxLog)
+		output, err := process.CreateLog(filepath.Join(s.dir, s.Nodes.name(id)+".log"))
 		if err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func (s *system) Exits() []process.Exit {
 
 func (s *system) Output(id uint64) string {
 	if output := s.logs[id]; output != nil {
-		return process.LastLines(output.recent.String())
+		return output.Tail()
 	}
 	return ""
 }
@@ -177,7 +177,7 @@ func (s *system) Close(keep bool) (err error) {
 	s.workers.Wait()
 	s.router.close()
 	for _, output := range s.logs {
-		output.close()
+		err = errors.Join(err, output.Close())
 	}
 	for _, d := range s.disks {
 		d.Close()

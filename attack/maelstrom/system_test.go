@@ -2,8 +2,6 @@ package maelstrom
 
 import (
 	"io"
-	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -44,21 +42,7 @@ func TestAKillDoesNotHideAnExit(t *testing.T) {
 }
 
 // MAEL-4
-func TestLogsAreBounded(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "n0.log")
-	output, err := newNodeLog(path, 4)
-	require.NoError(t, err)
-	for _, text := range []string{"ab", "cd", "ef", "gh", "ij"} {
-		_, err := io.WriteString(output, text)
-		require.NoError(t, err)
-	}
-	output.close()
-	for file, want := range map[string]string{path: "ij", path + ".1": "efgh"} {
-		got, err := os.ReadFile(file)
-		require.NoError(t, err)
-		require.Equal(t, want, string(got))
-	}
-
+func TestShownLinesAreBounded(t *testing.T) {
 	var shown []string
 	w, long := &lineWriter{show: func(line string) { shown = append(shown, line) }}, strings.Repeat("x", maxExcerpt)
 	for _, text := range []string{"a", "b\r\nc\n", long, long, long + "\nlast"} {

@@ -47,16 +47,18 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 	}
 	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0; downtime = 0 {
 		next := s
-		switch draw := random.IntN(6); {
-		case s.Kind == Kill && draw >= 3 && in.plan.losesPowerAnywhere():
-			next.Kind, aim = PowerLoss, disk.PowerLossAtFirstSync
-		case draw >= 2:
-			in.end(ctx, a, s, 0)
-			return
-		case s.Kind == Kill:
+		if aim = disk.PowerLossAtStart; s.Kind == Kill {
 			aim = disk.KillAtStart
-		default:
-			aim = disk.PowerLossAtStart
+		}
+		// A crash during recovery is quick, since the nodes need not serve first.
+		chance := 0.25
+		if in.target.Crashes.Unexplored(a.Killed[0], aim) {
+			chance = 0.7
+		}
+		if s.Kind == Kill && in.plan.losesPowerAnywhere() && random.IntN(2) == 0 {
+			next.Kind, aim = PowerLoss, disk.PowerLossAtFirstSync
+		} else if random.Float64() >= chance {
+			break
 		}
 		for _, id := range a.Killed {
 			in.target.Crashes.ArmStart(id, aim)
@@ -107,8 +109,10 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 		}
 	}
 	in.logf(s.Kind, "%s", in.plan.describe(s))
-	for _, id := range s.Nodes {
-		in.target.DiskErrors.BreakDisk(id, failure)
+	breakDisks := func() {
+		for _, id := range s.Nodes {
+			in.target.DiskErrors.BreakDisk(id, failure)
+		}
 	}
 	restart := func() {
 		for _, id := range s.Nodes {
@@ -123,10 +127,17 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 			failed += in.target.DiskErrors.RepairDisk(id)
 		}
 	}
-	if failure == disk.Full && s.Severe && in.wait(s.For/2) {
-		in.x.Kill(ctx, a, s.Nodes...)
-		restart()
+	breakDisks()
+	if failure == disk.Full && in.wait(s.For/2) {
 		s.For /= 2
+		repair()
+		breakDisks()
+		// A server that writes into preallocated files may need no space until it starts again.
+		if s.Severe || failed == 0 {
+			in.x.Kill(ctx, a, s.Nodes...)
+			restart()
+			in.awaitService(s.Nodes, searchTime)
+		}
 	}
 	if in.wait(s.For); failure != disk.SyncsFail {
 		repair()

@@ -179,6 +179,8 @@ func (c *crashing) Serving() []uint64 {
 	return c.Running()
 }
 
+func (c *crashing) Unexplored(uint64, disk.Aim) bool { return false }
+
 func (c *crashing) ArmStart(_ uint64, aim disk.Aim) {
 	c.calls = append(c.calls, fmt.Sprint("arm ", aim))
 }

@@ -54,6 +54,8 @@ type Crashes interface {
 	AwaitCrashPoint(ctx context.Context, aim disk.Aim, ids ...uint64) (site string)
 	// ArmStart makes the next start of a node that is down stop at a crash point.
 	ArmStart(id uint64, aim disk.Aim)
+	// Unexplored reports whether a node has sites that an aim has not tried.
+	Unexplored(id uint64, aim disk.Aim) bool
 	// Serving returns the nodes that have served a client since their last start.
 	Serving() []uint64
 }

@@ -42,7 +42,7 @@ func TestMaelstromCommandsKeepTheirMeaning(t *testing.T) {
 	// their default names.
 	base := func(workload string, count, seconds int, rate float64) options {
 		o := maelstrom.Defaults()
-		o.Nodes = maelstrom.Names{"n1", "n2", "n3", "n4", "n5"}
+		o.Nodes = maelstrom.Names{"n0", "n1", "n2", "n3", "n4"}
 		if count > 0 {
 			o.Nodes, err = maelstrom.Numbered(count)
 			require.NoError(t, err)

@@ -1,19 +1,18 @@
-package cluster
+package process
 
 import (
 	"fmt"
 	"os"
 	"sync"
 	"time"
-
-	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // maxLogBytes is the size at which a log is rotated.
 const maxLogBytes = 32 << 20
 
-// logFile is the output of a node. When it is full, it replaces the file with the suffix ".1".
-type logFile struct {
+// Log is a file with the output of programs. When it is full, it replaces the file with the suffix
+// ".1". It is safe for concurrent use.
+type Log struct {
 	path  string
 	limit int
 
@@ -21,20 +20,21 @@ type logFile struct {
 	file *os.File
 	size int
 	// recent is the end of the output, whether or not the file could be written.
-	recent process.LastBytes
+	recent LastBytes
 }
 
-func createLog(path string, limit int) (*logFile, error) {
+// CreateLog creates a log in a file that does not exist yet.
+func CreateLog(path string) (*Log, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	return &logFile{path: path, limit: limit, file: file, recent: process.LastBytes{Max: maxOutput}}, nil
+	return &Log{path: path, limit: maxLogBytes, file: file, recent: LastBytes{Max: 2 * tailBytes}}, nil
 }
 
 // Write drops what the file does not take. An error would close the node's pipe, and the node would
 // seem to have crashed.
-func (l *logFile) Write(p []byte) (int, error) {
+func (l *Log) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, _ = l.recent.Write(p)
@@ -46,7 +46,7 @@ func (l *logFile) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (l *logFile) rotate() error {
+func (l *Log) rotate() error {
 	if err := os.Rename(l.path, l.path+".1"); err != nil {
 		return err
 	}
@@ -59,14 +59,16 @@ func (l *logFile) rotate() error {
 	return old.Close()
 }
 
-// note adds a line about what was done to the node.
-func (l *logFile) note(format string, args ...any) {
+// Note adds a line about what was done to the node.
+func (l *Log) Note(format string, args ...any) {
 	_, _ = fmt.Fprintf(l, "holdfast: %s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
-func (l *logFile) tail() string { return process.LastLines(l.recent.String()) }
+// Tail returns the last lines.
+func (l *Log) Tail() string { return LastLines(l.recent.String()) }
 
-func (l *logFile) close() error {
+// Close closes the file.
+func (l *Log) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.file.Close()
