@@ -2,7 +2,6 @@ package attack_test
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "serve" {
-		log.Fatal(serve(os.Args[2], os.Args[3] == "sync"))
+		log.Fatal(serve(os.Args[2], os.Args[3]))
 	}
 	if len(os.Args) == 3 && os.Args[1] == "lose-power" {
 		_, err := attack.Execute(context.Background(), attack.Test{
@@ -37,46 +36,6 @@ func TestMain(m *testing.M) {
 		log.Fatal(errors.Is(err, attack.ErrUnavailable), err)
 	}
 	os.Exit(m.Run())
-}
-
-// serve is a server for sets. A request is a line with a key and, to insert it, an element. The
-// response is a line with the elements of a read.
-func serve(address string, sync bool) error {
-	file, err := os.OpenFile("sets", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	// A power loss may have torn the last line.
-	data, err := os.ReadFile("sets")
-	data, _, _ = bytes.Cut(data, []byte{0})
-	if err := errors.Join(err, file.Truncate(int64(bytes.LastIndexByte(data, '\n')+1)), file.Sync()); err != nil {
-		return err
-	}
-	l, err := net.Listen("tcp", address)
-	for err == nil {
-		var c net.Conn
-		if c, err = l.Accept(); err != nil {
-			break
-		}
-		request, _ := bufio.NewReader(c).ReadString('\n')
-		switch words := strings.Fields(request); len(words) {
-		case 1:
-			data, _ := os.ReadFile("sets")
-			for line := range strings.Lines(string(data)) {
-				if element, ok := strings.CutPrefix(strings.TrimSpace(line), words[0]+" "); ok {
-					fmt.Fprint(c, element, " ")
-				}
-			}
-		case 2:
-			_, err = file.WriteString(request)
-			if sync {
-				err = errors.Join(err, file.Sync())
-			}
-		}
-		fmt.Fprintln(c)
-		c.Close()
-	}
-	return err
 }
 
 func open(_ context.Context, env driver.Env) (driver.Client, error) {
@@ -93,11 +52,11 @@ func open(_ context.Context, env driver.Env) (driver.Client, error) {
 	}), nil
 }
 
-func setServer(t *testing.T, mode string) attack.Test {
+func setServer(t *testing.T, bug string) attack.Test {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	return attack.Test{
-		Start:  []string{template.Quote(self) + " serve {client} " + mode},
+		Start:  []string{template.Quote(self) + " serve {client} " + bug},
 		Client: driver.Func(open), Workload: workload.Options{Name: "set"}, Rate: 100, Clients: 2,
 		Faults: []attack.Fault{{Kind: "power-loss", For: 200 * time.Millisecond}}, For: 3 * time.Second,
 		Timeout: 20 * time.Second, Ready: 5 * time.Minute,
@@ -106,14 +65,14 @@ func setServer(t *testing.T, mode string) attack.Test {
 }
 
 // conclusive repeats a test for longer if a busy machine has let its faults go by without effect.
-func conclusive(t *testing.T, test attack.Test, enough func(verdict.Outcome) bool) *attack.Result {
+func conclusive(t *testing.T, test attack.Test, enough func(*attack.Result) bool) *attack.Result {
 	for attempt := 1; ; attempt++ {
 		res, err := attack.Execute(t.Context(), test)
 		if errors.Is(err, attack.ErrUnavailable) {
 			t.Skip(err)
 		}
 		require.NoError(t, err)
-		if enough(res.Verdict.Outcome) || attempt == 5 {
+		if enough(res) || attempt == 6 {
 			return res
 		}
 		test.For *= 2
@@ -123,20 +82,26 @@ func conclusive(t *testing.T, test attack.Test, enough func(verdict.Outcome) boo
 func TestAMissingSyncIsFoundAndACorrectServerPasses(t *testing.T) {
 	t.Parallel()
 	for _, network := range []cluster.Network{cluster.Namespaces, cluster.Proxy} {
-		for mode, want := range map[string]verdict.Outcome{"sync": verdict.Pass, "careless": verdict.Violated} {
+		for mode, want := range map[string]verdict.Outcome{"none": verdict.Pass, "never-syncs": verdict.Violated} {
 			t.Run(fmt.Sprint(network, "/", mode), func(t *testing.T) {
 				t.Parallel()
 				test := setServer(t, mode)
 				test.Network = network
-				res := conclusive(t, test, func(o verdict.Outcome) bool { return o == want || o == verdict.Violated })
+				res := conclusive(t, test, func(res *attack.Result) bool {
+					return res.Verdict.Outcome == want || res.Verdict.Outcome == verdict.Violated
+				})
 				require.Equal(t, want, res.Verdict.Outcome, res.Details())
 				require.FileExists(t, filepath.Join(res.Dir, "report.html"))
 				require.FileExists(t, filepath.Join(res.Dir, "nodes", "node1.log"))
 				if data := filepath.Join(res.Dir, "nodes", "node1"); want == verdict.Pass {
-					require.NoDirExists(t, data)
+					left, err := filepath.Glob(filepath.Join(res.Dir, "nodes", "*"))
+					require.NoError(t, err)
+					require.Equal(t, []string{data + ".log"}, left)
 				} else {
 					require.DirExists(t, data)
 					require.Contains(t, strings.Join(res.Details(), "\n"), "power-loss")
+					require.Regexp(t, `lost power \(filesystem: ext4\).* is in .*node1.crashes/\d+.\n +- .*sets`, res.Details()[0])
+					require.DirExists(t, filepath.Join(data+".crashes", "1"))
 				}
 			})
 		}
@@ -153,7 +118,7 @@ func (t *recordingT) Fatalf(format string, args ...any) { t.failure = fmt.Sprint
 
 func TestAServerThatDoesNotStartShowsItsLastOutput(t *testing.T) {
 	t.Parallel()
-	test := setServer(t, "sync")
+	test := setServer(t, "none")
 	test.Faults, test.Start = nil, []string{"./myserver{id} {client}"}
 	recorder := &recordingT{T: t}
 	require.Nil(t, attack.Run(recorder, test))
@@ -164,7 +129,7 @@ func TestAServerThatDoesNotStartShowsItsLastOutput(t *testing.T) {
 
 func TestInitFilesAndSetupRunInOrder(t *testing.T) {
 	t.Parallel()
-	test := setServer(t, "sync")
+	test := setServer(t, "none")
 	test.Faults, test.For, test.Here = nil, time.Second, t.TempDir()
 	test.Init = []string{`test -z "$(ls -A)" && echo init >{here}/order`}
 	test.Files = map[string]string{"conf/name": "node {id}\n"}
@@ -184,7 +149,7 @@ func TestADriverCannotReachAServerThatTheRunDidNotStart(t *testing.T) {
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer other.Close()
-	test := setServer(t, "sync")
+	test := setServer(t, "none")
 	test.Faults = nil
 	test.Client = driver.Func(func(ctx context.Context, env driver.Env) (driver.Client, error) {
 		_, err := env.Dial(ctx, other.Addr().String())
