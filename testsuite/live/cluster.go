@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/internal/testport"
@@ -47,6 +48,8 @@ type ClusterConfig struct {
 	PowerLoss bool
 	// Seed chooses what power losses leave.
 	Seed uint64
+	// Clocks lets the wall clocks of the nodes be shifted, if the machine permits that.
+	Clocks bool
 	// Command is the program of a node of another store, with its arguments; nil is `holdfast
 	// server`.
 	Command func(c *Cluster, id uint64) (binary string, args []string)
@@ -82,11 +85,17 @@ type node struct {
 	log   string
 	// disk tracks the data directory; it is nil if the node cannot lose power.
 	disk *disk.Disk
+	// clock is nil if the node's clock cannot be shifted.
+	clock *clock.Clock
 
 	// The rest is guarded by Cluster.mu. proc is nil while the node is down.
 	proc   *instance
 	paused bool
 	starts int
+	// diskBroken is set from a disk error until the repair, and diskFailed until the power loss after
+	// that. The node may stop meanwhile. lastExcused is the start that this power loss has ended.
+	diskBroken, diskFailed bool
+	lastExcused            int
 	// outside: it is no member. wiped: its disk was emptied, and it has no new replica yet. replica
 	// is the newest id that its replica had.
 	outside, wiped bool

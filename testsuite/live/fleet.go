@@ -41,6 +41,7 @@ func (f *Fleet) Members() []uint64 { return f.Ids() }
 
 // Running is target.Store's.
 func (f *Fleet) Running() []uint64 {
+	f.reapExcused()
 	return f.those(func(n *node) bool { return n.proc != nil && !n.outside })
 }
 
@@ -54,6 +55,7 @@ func (f *Fleet) Died() []uint64 {
 
 // bury records which members ended by themselves; the caller holds acts.
 func (f *Fleet) bury() {
+	f.reapExcused()
 	members := f.Ids()
 	for _, id := range f.crashed() {
 		if slices.Contains(members, id) && !slices.Contains(f.died, id) {

@@ -55,7 +55,11 @@ func NewHoldfast(binary, dir string, p *plan.Plan, scale float64) (*Holdfast, er
 	}
 	cfg.Flags = flags
 	// Tracking slows down each write to a socket too, so only plans that need it pay for it.
-	cfg.PowerLoss = slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.PowerLoss || f.Kind == plan.Blackout })
+	has := func(kinds ...plan.FaultKind) bool {
+		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return slices.Contains(kinds, f.Kind) })
+	}
+	cfg.PowerLoss, cfg.Seed = has(plan.PowerLoss, plan.Blackout, plan.FailDisk, plan.FullDisk), p.Seed
+	cfg.Clocks = has(plan.ClockOffset, plan.ClockStrobe)
 	fleet, err := NewFleet(cfg)
 	if err != nil {
 		return nil, err

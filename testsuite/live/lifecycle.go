@@ -95,7 +95,7 @@ func (c *Cluster) launch(id uint64, flags []string) error {
 		binary, args = c.cfg.Command(c, id)
 	}
 	cmd := newCommand(binary, args...)
-	cmd.Stdout, cmd.Stderr, cmd.Disk = log, log, n.disk
+	cmd.Stdout, cmd.Stderr, cmd.Disk, cmd.Clock = log, log, n.disk, n.clock
 	c.course.Add(events.Event{Kind: events.Up, Node: int(id)})
 	group, err := process.Spawn(cmd)
 	if err != nil {
@@ -206,7 +206,11 @@ func (c *Cluster) kill(id uint64) error {
 func (c *Cluster) reap(id uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := c.node(id)
+	return c.node(id).reap()
+}
+
+// reap requires Cluster.mu.
+func (n *node) reap() error {
 	p := n.proc
 	if p == nil {
 		return nil

@@ -73,6 +73,9 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) error {
 	if err := c.Kill9(ctx, id); err != nil {
 		return err
 	}
+	if d := c.node(id).disk; d != nil {
+		d.Close() // It forgets the old files, and remains usable.
+	}
 	if err := os.RemoveAll(c.Data(id)); err != nil {
 		return fmt.Errorf("live: emptying the disk of node %d: %w", id, err)
 	}

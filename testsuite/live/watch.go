@@ -78,6 +78,7 @@ func (w *Watch) run(ctx context.Context) {
 	for round := 0; ; round++ {
 		for _, id := range w.cluster.Up() {
 			if s, start, err := w.cluster.ask(ctx, id); err == nil {
+				w.cluster.serving(id)
 				w.observe(id, start, s)
 			}
 			if w.cluster.cfg.Partitions == 0 || round%tableRounds > 0 {
@@ -103,7 +104,7 @@ func (w *Watch) observe(id uint64, start int, s *kvpb.NodeStatus) {
 	w.last[id] = word{start, time.Now(), s}
 	w.teller.tell(id, start, s)
 	w.report(w.tables.version(id, start, s.TableVersion))
-	if s.Failure != "" {
+	if s.Failure != "" && !w.cluster.excused(id, start) {
 		w.report(verdict.Violationf("node-failure", "stopped-serving", "node %d has stopped serving: %s", id, s.Failure).On(0, id))
 	}
 	for _, g := range s.Groups {

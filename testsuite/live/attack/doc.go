@@ -2,11 +2,11 @@
 // saw.
 //
 // Package scenario schedules the faults, with the plan's times scaled (Run.Scale). This package has
-// the injectors: kills, pauses, power losses, cut and stalled links, changes of members and lost
-// disks. They apply the faults with the Executor of package attack/nemesis, as `holdfast attack`
-// does. Kinds that need a simulated disk, clock or lane are skipped and listed, and so is whatever
-// is done in a weaker form. Half of the network faults stall links, as a partition does; the others
-// reset connections, as a firewall does.
+// the injectors: kills, pauses, power losses, disk errors, wrong clocks, cut and stalled links,
+// changes of members and lost disks. They apply the faults with the Executor of package
+// attack/nemesis, as `holdfast attack` does. Kinds that need a simulated disk, clock or lane are
+// skipped and listed, and so is whatever is done in a weaker form. Half of the network faults stall
+// links, as a partition does; the others reset connections, as a firewall does.
 //
 // Invariants:
 //

@@ -30,6 +30,7 @@ var (
 func Draw(seed uint64, sharded bool) *plan.Plan {
 	p := DrawRegisters(seed, sharded)
 	drawWorkloads(p, "")
+	drawShellFaults(p)
 	if p.Restored != nil {
 		p.Restored = DrawRegisters(p.Restored.Seed, p.Restored.Sharded())
 		drawWorkloads(p.Restored, backups.Workload.Name())

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/disk"
 	faults "github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
@@ -28,6 +29,8 @@ type nemesis struct {
 	// holder may access changed, which is set once a change was begun.
 	operator chan struct{}
 	changed  bool
+	// failing has the nodes whose disks have a fault.
+	failing sync.Map
 }
 
 // newNemesis returns a nemesis whose timeline starts now, and applies the plan's delays.
@@ -51,6 +54,12 @@ func (n *nemesis) engine() scenario.Engine {
 			plan.Kill: n.kill, plan.Pause: n.pause, plan.PowerLoss: n.powerLoss, plan.Blackout: n.blackout,
 			plan.Isolate: n.cut, plan.Split: n.cut, plan.OneWay: n.cut, plan.Bridge: n.cut, plan.Ring: n.cut, plan.Clog: n.cut,
 		},
+	}
+	if n.disks() != nil {
+		e.Injectors[plan.FailDisk], e.Injectors[plan.FullDisk] = n.failDisk, n.failDisk
+	}
+	if clocks, ok := store.(shiftable); ok && clocks.CanShiftClocks() {
+		e.Injectors[plan.ClockOffset], e.Injectors[plan.ClockStrobe] = n.shiftClock, n.shiftClock
 	}
 	if changer, ok := store.(target.Changer); ok {
 		for _, kind := range plan.Kinds() {
@@ -95,6 +104,13 @@ func (n *nemesis) logf(format string, args ...any) {
 	n.run.Log("%8s  %s", n.Elapsed().Round(time.Millisecond), fmt.Sprintf(format, args...))
 }
 
+// serially calls do while no other action is in progress.
+func (n *nemesis) serially(do func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	do()
+}
+
 // begin starts a fault in the executor, and calls do for its actions.
 func (n *nemesis) begin(f *scenario.Fault, do func(*faults.Active)) *faults.Active {
 	n.mu.Lock()
@@ -114,6 +130,7 @@ func (n *nemesis) end(ctx context.Context, f *scenario.Fault, a *faults.Active) 
 }
 
 func (n *nemesis) kill(ctx context.Context, f *scenario.Fault) {
+	n.awaitCrashPoint(f, disk.Kill, uint64(f.Target))
 	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.Kill(ctx, a, uint64(f.Target)) }))
 }
 
@@ -126,11 +143,20 @@ func (n *nemesis) cut(ctx context.Context, f *scenario.Fault) {
 	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.Disturb(a, links, rule) }))
 }
 
+// shiftable is a store whose nodes may have clocks that can be shifted.
+type shiftable interface {
+	faults.Clocks
+	CanShiftClocks() bool
+}
+
+func (n *nemesis) shiftClock(_ context.Context, f *scenario.Fault) {
+	offset := time.Duration(f.Param) * time.Millisecond
+	f.AddEffects(int64(faults.ShiftClocks(f.Lasts, n.run.Store.(shiftable), offset, f.Kind == plan.ClockStrobe, uint64(f.Target))))
+}
+
 // revive starts a member that is down.
 func (n *nemesis) revive(ctx context.Context, id uint64) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.Try("starting", n.Restart(ctx, id))
+	n.serially(func() { n.Try("starting", n.Restart(ctx, id)) })
 }
 
 // heal removes the plan's delays, and restarts all members except those that stay dead.

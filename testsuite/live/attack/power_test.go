@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/attack/cluster"
 	faults "github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -91,4 +92,34 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 	require.Empty(t, res.Differently)
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterSyncs))
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterLostBytes))
+}
+
+// A node may stop after a disk error, but not lose or contradict anything, and wrong clocks do no harm.
+func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
+	t.Parallel()
+	binary := program(t)
+	if err := cluster.CheckClocks(); err != nil {
+		t.Skip(err)
+	}
+	const ms = time.Millisecond
+	p := DrawRegisters(3, false)
+	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 0, 4*time.Second, plan.Network{FIFO: true}
+	p.ClearSharedClients()
+	drawOperations(netsim.NewStream(3, "test"), p)
+	p.Faults = []plan.Fault{
+		{At: 100 * ms, For: 2 * time.Second, Kind: plan.ClockOffset, Targets: []int{1}, Param: -3600_000},
+		{At: 100 * ms, For: 2 * time.Second, Kind: plan.ClockStrobe, Targets: []int{2}, Param: 5000},
+		{At: 200 * ms, For: 700 * ms, Kind: plan.FailDisk, Leader: true, Targets: []int{1}},
+		{At: 2200 * ms, For: time.Second, Kind: plan.FullDisk, Targets: []int{3}},
+	}
+	require.NoError(t, p.Validate())
+	allHit := func(v *verdict.Verdict) bool {
+		return !slices.ContainsFunc(shellFaults, func(k plan.FaultKind) bool { return v.Evidence.Count(k.Counter()) == 0 })
+	}
+	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
+		return res.Verdict.Outcome == verdict.Violated || res.Verdict.Outcome == verdict.Pass && allHit(&res.Verdict)
+	})
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
+	require.True(t, allHit(&res.Verdict))
+	require.Empty(t, res.Differently)
 }
