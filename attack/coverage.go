@@ -175,6 +175,9 @@ func (c *coverage) untried() (all []string) {
 	if c.powerLosses == 0 {
 		return all
 	}
+	if t.Filesystem == string(disk.Untorn) {
+		all = append(all, "torn writes (`filesystem: ext4`)")
+	}
 	if t.Filesystem != string(disk.POSIX) {
 		all = append(all, "losing the name of a synced file, and reordering directory changes (`filesystem: posix`)")
 	}

@@ -50,8 +50,8 @@ type Test struct {
 	Network cluster.Network `yaml:"network"`
 	// PortRange has the numbers from which the ports are chosen. The default is "20000-31999".
 	PortRange string `yaml:"port-range"`
-	// Filesystem says which changes of directories a power loss may undo: "ext4", which is the
-	// default, or "posix".
+	// Filesystem says what a power loss may leave: "ext4", which is the default, the stricter
+	// "posix", or the kinder "untorn".
 	Filesystem string `yaml:"filesystem"`
 
 	// Client connects the clients.

@@ -169,6 +169,7 @@ func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 		{"renames-before-it-syncs", "", crashes, verdict.Violated, "were lost"},
 		{"rewrites-in-place", "", crashes[:1], verdict.Violated, "were lost"},
 		{"refuses-a-torn-record", "", crashes[1:], verdict.Violated, "sets is damaged"},
+		{"refuses-a-torn-record", "untorn", crashes[1:], verdict.Pass, ""},
 		{"trusts-the-page-cache", "", crashes, verdict.Violated, "read by a client and then lost"},
 		{"ignores-a-failed-sync", "", []attack.Fault{{Kind: "sync-error"}}, verdict.Violated, "lost"},
 		{"ignores-a-short-write", "", []attack.Fault{{Kind: "full-disk"}}, verdict.Violated, "were lost"},

@@ -137,7 +137,7 @@ func (t *Test) validatePortRange() error {
 }
 
 func (t *Test) validateFilesystem() error {
-	if models := []string{string(disk.Ext4), string(disk.POSIX)}; !slices.Contains(models, t.Filesystem) {
+	if models := []string{string(disk.Ext4), string(disk.POSIX), string(disk.Untorn)}; !slices.Contains(models, t.Filesystem) {
 		return driver.Within(suggest.Unknown("filesystem", t.Filesystem, models), "filesystem")
 	}
 	return nil

@@ -116,7 +116,12 @@ func (c *Cluster) LosePower(ctx context.Context, ids ...uint64) ([]process.Power
 	for _, loss := range losses {
 		n := c.nodes[loss.Node-1]
 		_ = c.reclaimPorts(n) // The next start tries again, and reports a failure.
-		c.record(n, Crash{At: at, Node: n.ID, Power: true, Site: loss.Site, Undone: loss.Undone})
+		if loss.Killed || len(loss.Undone) > 0 {
+			c.record(n, Crash{At: at, Node: n.ID, Power: true, Site: loss.Site, Undone: loss.Undone})
+		}
+		c.mu.Lock()
+		n.diskBroken, n.diskFailed = false, false
+		c.mu.Unlock()
 	}
 	return losses, err
 }
@@ -139,9 +144,7 @@ func (c *Cluster) record(n *node, crash Crash) {
 	n.log.Note("%s", strings.Join(append([]string{what}, crash.Undone...), "; "))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.crashes = append(c.crashes, crash); crash.Power {
-		n.diskBroken, n.diskFailed = false, false
-	}
+	c.crashes = append(c.crashes, crash)
 }
 
 // BreakDisk makes calls on a node's disk fail until RepairDisk. The node may then exit, until it

@@ -14,7 +14,7 @@ import (
 
 // Options are the settings of a Disk.
 type Options struct {
-	// Filesystem decides which changes of names a power loss may undo. The default is Ext4.
+	// Filesystem decides what a power loss may leave. The default is Ext4.
 	Filesystem Filesystem
 	// Seed chooses what power losses leave.
 	Seed uint64

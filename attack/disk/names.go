@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/crash"
 )
 
-// Filesystem is a model of how changes of names become durable. In both models, a sync of a
-// directory makes the changes in it durable.
+// Filesystem is a model of what a power loss may leave. In all models, a sync of a directory makes
+// the changes in it durable.
 type Filesystem string
 
 const (
@@ -25,6 +25,9 @@ const (
 	Ext4 Filesystem = "ext4"
 	// POSIX only keeps the changes of each name in order.
 	POSIX Filesystem = "posix"
+	// Untorn treats names as Ext4 does, but keeps all unsynced changes of the files or none. That
+	// is kinder than Linux, and serves to look past a known problem with torn writes.
+	Untorn Filesystem = "untorn"
 )
 
 // maxChanges is the length of a journal at which its older changes become durable.

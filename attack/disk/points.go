@@ -214,7 +214,9 @@ func (p *points) due(now time.Time) bool {
 // serves ends the start of the program, and with it the wait for a site of the start.
 func (p *points) serves(now time.Time) {
 	if t := p.armed; !p.serving && t != nil && t.deadline.After(now) && t.aim.beforeStart() {
-		t.deadline = now
+		if t.deadline = now; t.aim == PowerLossAtFirstSync {
+			t.deadline = now.Add(crashTime)
+		}
 	}
 	p.serving = p.running
 }

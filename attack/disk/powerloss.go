@@ -41,7 +41,8 @@ var (
 		{Keep: 0.5, Partial: true, Sector: blockSize, Truncation: 0.5, Growth: 0.5},
 		{Keep: 0.5, Sector: toEnd}, // Each file survives whole or not at all.
 	}
-	nameStyles = []crash.Style{{}, {Keep: 1}, {Keep: 0.5, Partial: true}}
+	untornStyles = []crash.Style{{}, {}, {Keep: 1, Truncation: 1, Growth: 1}}
+	nameStyles   = []crash.Style{{}, {Keep: 1}, {Keep: 0.5, Partial: true}}
 )
 
 // deck has the styles that are to come before any is repeated. A run has too few power losses at
@@ -67,7 +68,11 @@ func (d *Disk) styles() (data, names crash.Style) {
 		return data, names
 	}
 	s := cmp.Or(last.site, &d.points.unseen)
-	if len(d.files.records) > 0 {
+	switch {
+	case len(d.files.records) == 0:
+	case d.options.Filesystem == Untorn:
+		data = s.data.draw(untornStyles, d.random)
+	default:
 		data = s.data.draw(dataStyles, d.random)
 	}
 	if len(d.names.changes) > 0 {

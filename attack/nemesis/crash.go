@@ -15,6 +15,9 @@ const (
 	servicePoll = 5 * time.Millisecond
 	// seriesGap is the longest time for which nodes serve before the next crash of a series is armed.
 	seriesGap = 60 * time.Millisecond
+	// Second crashes take at most one of this many parts of the time, so that they do not displace
+	// the scheduled faults.
+	recrashShare = 6
 	// aftermath is how long nodes work with a repaired disk before they lose power.
 	aftermath = 250 * time.Millisecond
 )
@@ -45,8 +48,8 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 	if s.Series {
 		downtime = 0
 	}
-	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0; downtime = 0 {
-		next := s
+	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.recrashing < in.x.Elapsed()/recrashShare; downtime = 0 {
+		next, began := s, in.x.Elapsed()
 		if aim = disk.PowerLossAtStart; s.Kind == Kill {
 			aim = disk.KillAtStart
 		}
@@ -66,6 +69,7 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 		in.end(ctx, a, s, 0)
 		next.Nodes = a.Killed
 		a, s = in.strike(ctx, next, aim), next
+		in.recrashing += in.x.Elapsed() - began
 	}
 	in.end(ctx, a, s, 0)
 }

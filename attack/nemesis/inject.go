@@ -114,6 +114,8 @@ type injector struct {
 	// fault is carried out and undone with the context of the run.
 	lasts context.Context
 	stop  context.CancelFunc
+	// recrashing is the time that second crashes have taken. Only the schedule of the nodes uses it.
+	recrashing time.Duration
 	// sawLeader is set once Target.Leader has named a node.
 	sawLeader atomic.Bool
 }

@@ -89,17 +89,21 @@ func (w *set) Check(ctx context.Context, run *Run) *Checked {
 func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 	type element struct{ key, value string }
 	inserts, finals := map[element]*Entry{}, map[string][]observation{}
-	for key, reads := range finalReads(entries) {
+	for key, reads := range lastReads(entries, r.run.Nodes == 1 && !w.durable()) {
 		for _, e := range reads {
 			finals[key] = append(finals[key], observation{e, setOf(e.Result.Values)})
 		}
+	}
+	// after returns the last reads of a key that began after an operation had returned.
+	after := func(e *Entry) []observation {
+		return slices.DeleteFunc(slices.Clone(finals[e.Op.Key]), func(o observation) bool { return o.entry.Call < e.Return })
 	}
 	l := loss{stale: w.durable(), keys: map[string]bool{}}
 	for i := range entries {
 		if e := &entries[i]; e.Op.Kind == driver.Insert {
 			inserts[element{e.Op.Key, e.Op.Value}] = e
 			if e.Outcome == history.OK {
-				l.look(e, e.Op.Key, e.Op.Value, finals[e.Op.Key])
+				l.look(e, e.Op.Key, e.Op.Value, after(e))
 			}
 		}
 	}
@@ -110,6 +114,10 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 		if e.Op.Kind != driver.Members || e.Outcome != history.OK {
 			continue
 		}
+		var later []observation
+		if !e.Final {
+			later = after(e)
+		}
 		for _, v := range e.Result.Values {
 			if insert := inserts[element{e.Op.Key, v}]; insert == nil {
 				l.keys[e.Op.Key] = true
@@ -117,10 +125,9 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 			} else if insert.Outcome == history.Failed {
 				l.keys[e.Op.Key] = true
 				failed.add(v, insert, e)
-			} else if final := finals[e.Op.Key]; insert.Outcome == history.Unknown && !e.Final && len(final) > 0 &&
-				!slices.ContainsFunc(final, func(o observation) bool { return o.values[v] }) {
+			} else if insert.Outcome == history.Unknown && len(later) > 0 && !slices.ContainsFunc(later, func(o observation) bool { return o.values[v] }) {
 				l.keys[e.Op.Key] = true
-				revoked.add(v, insert, e, final[0].entry)
+				revoked.add(v, insert, e, later[0].entry)
 			}
 		}
 	}
@@ -134,6 +141,18 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 	failed.report(r, w.oracle(), "failed-write-seen", "whose insert had failed")
 	invented.report(r, w.oracle(), "value-never-written", "that no client had inserted into that set")
 	return l.keys
+}
+
+// lastReads returns the successful final reads of each key. A single node has no stale replica, so
+// if it did not live to see them, the last read of a key may stand in.
+func lastReads(entries []Entry, standIn bool) map[string][]*Entry {
+	reads := finalReads(entries)
+	for i := len(entries) - 1; i >= 0 && standIn; i-- {
+		if e := &entries[i]; e.Op.Kind == driver.Members && e.Outcome == history.OK && reads[e.Op.Key] == nil {
+			reads[e.Op.Key] = []*Entry{e}
+		}
+	}
+	return reads
 }
 
 // sighting collects values that reads should not have returned.

@@ -49,7 +49,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 		Long: "Start servers on this machine and execute a plan from a file, or plans generated from consecutive seeds: kill -9,\n" +
 			"SIGSTOP, power loss, stalled, broken and slow connections, and nodes that join, leave and lose their disks. All traffic\n" +
 			"stays on loopback. The same seed gives the same plan, but timing varies.\n\n" +
-			"A power loss rolls a node's files back to their last sync. That requires Linux 5.19, but not root.\n\n" +
+			"Power losses, disk errors and wrong clocks require Linux 5.19, but not root.\n\n" +
 			"Plans of `holdfast sim` work too, but not everything in them can be executed with real servers, such as faults that\n" +
 			"need a simulated disk or clock. See docs/internals/testing.md.",
 		Example: "  holdfast live run --seed 7\n  holdfast live run --for 10m --sharded\n  holdfast live run --plan runs/live-seed-7/plan.json",
