@@ -15,6 +15,9 @@ import (
 // unknown outcome.
 const readsAfterTimeout = 5
 
+// slowWrite is a duration that suggests that a write has waited for a timeout inside the server.
+const slowWrite = 250 * time.Millisecond
+
 // roles decides whether the next step of a client is a read. The writes of an isolated node hang,
 // so a client that mixes reads and writes would rarely see that node's stale reads. Every second
 // client of a node therefore only reads, and the other clients read for a while after a timeout.
@@ -33,6 +36,8 @@ type role struct {
 	reader bool
 	// owed is the number of reads before the next write.
 	owed int
+	// slow is set if the last write was acknowledged, but took longer than slowWrite.
+	slow bool
 }
 
 // newRoles returns roles with a default share of reads. If the options set the share, all clients
@@ -86,6 +91,7 @@ func (r *roles) write(ctx context.Context, s Session, keys *keyring, op driver.O
 	if e.Outcome == history.Unknown {
 		r.of(s).owed = readsAfterTimeout
 	}
+	r.of(s).slow = e.Outcome == history.OK && time.Duration(e.ReturnTime-e.CallTime) > slowWrite
 	r.noteRefusal(s, &e)
 	return e
 }

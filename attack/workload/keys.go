@@ -62,6 +62,13 @@ func (r *keyring) fresh() activeKey {
 	return activeKey{name: r.all[len(r.all)-1]}
 }
 
+// single returns a new key that is only used by the caller, and by the final reads.
+func (r *keyring) single() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fresh().name
+}
+
 // value returns a value that has not been written before.
 func (r *keyring) value() string { return strconv.FormatInt(r.values.Add(1), 10) }
 

@@ -43,7 +43,11 @@ func (w *register) Step(ctx context.Context, s Session) {
 		return
 	}
 	op := driver.Op{Kind: driver.Write, Key: key.name, Value: w.keys.value()}
-	if w.cas && key.latest != "" && s.Rand().IntN(2) == 0 {
+	// A write that is lost on a busy key is usually overwritten before anybody misses it. So some
+	// writes get a key of their own, as do those of a client whose node seems to be in trouble.
+	if w.options.Keys == 0 && w.options.KeyName == nil && (w.roles.of(s).slow || s.Rand().IntN(32) == 0) {
+		op.Key = w.keys.single()
+	} else if w.cas && key.latest != "" && s.Rand().IntN(2) == 0 {
 		op.Kind, op.From = driver.CAS, key.latest
 	}
 	if e := w.roles.write(ctx, s, w.keys, op); e.AcknowledgedWrite() {

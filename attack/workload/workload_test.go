@@ -91,6 +91,18 @@ func TestStaleReadsOfANodeWhoseWritesHang(t *testing.T) {
 	})
 }
 
+// The lost writes are slow, so that many other writes of the same keys overlap them.
+func TestSlowWritesThatAreLostAreNotHiddenByOverwrites(t *testing.T) {
+	m := newStore()
+	attack(t, Options{Name: "register", Operations: []driver.Kind{driver.Read, driver.Write}}, func(s *session, op driver.Op) (driver.Result, error) {
+		if isWrite(&op) && s.inFault() && s.Node() == 1 {
+			s.wait(2 * slowWrite)
+			return driver.Result{}, nil
+		}
+		return m.serve(s, op)
+	}).is(t, verdict.Violated)
+}
+
 func TestLostWrites(t *testing.T) {
 	each(t, stores[1:], func(t *testing.T, o Options) {
 		out := attack(t, o, isolated(true)).is(t, verdict.Violated, "during the partition of node 1 (2.00 s to 3.00 s)")
