@@ -61,7 +61,8 @@ type request struct {
 
 // inspect returns the file or directory behind a link in /proc. It returns nil for whatever is
 // irrelevant: a closed descriptor, a socket, or a file that the Disk does not know and that is
-// outside its directory. For the last, it calls outside with the counts of the file, if that is set.
+// outside its directory. For the last, it calls outside with the counts of the file, if that is
+// set.
 func (d *Disk) inspect(link string, outside func(*FileUsage)) (*target, error) {
 	info, err := os.Stat(link)
 	if err != nil || !info.Mode().IsRegular() && !info.IsDir() {

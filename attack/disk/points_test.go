@@ -17,8 +17,8 @@ func TestNumbersInNamesAreIgnored(t *testing.T) {
 	}
 }
 
-// The program commits with two syncs of one file every 10 ms, and compacts after 40 commits of a life.
-// It also has a call that it makes only once.
+// The program commits with two syncs of one file every 10 ms, and compacts after 40 commits of a
+// life. It also has a call that it makes only once.
 func TestCrashesReachEverySiteAndBothSyncsOfACommit(t *testing.T) {
 	p, random, now := &points{}, rand.New(rand.NewPCG(1, 0)), time.Unix(0, 0)
 	p.running, p.serving = true, true

@@ -81,8 +81,8 @@ func (d *Disk) styles() (data, names crash.Style) {
 	return data, names
 }
 
-// PowerLoss turns the directory into a state that a power loss may leave, which is durable from then
-// on. No program may be running on the Disk.
+// PowerLoss turns the directory into a state that a power loss may leave, which is durable from
+// then on. No program may be running on the Disk.
 func (d *Disk) PowerLoss() (Loss, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -150,8 +150,8 @@ func (x *Executor) LosePower(ctx context.Context, a *Active, ids ...uint64) []pr
 // flickerPeriod is the time between two jumps of a clock that flickers.
 const flickerPeriod = 10 * time.Millisecond
 
-// ShiftClocks shifts the clocks of nodes until ctx ends, or makes them flicker. It returns how often
-// the nodes have read a wrong time.
+// ShiftClocks shifts the clocks of nodes until ctx ends, or makes them flicker. It returns how
+// often the nodes have read a wrong time.
 func ShiftClocks(ctx context.Context, clocks Clocks, offset time.Duration, flicker bool, ids ...uint64) uint64 {
 	shift := func(offset time.Duration) (reads int64) {
 		for _, id := range ids {

@@ -134,8 +134,8 @@ func (in *injector) wait(d time.Duration) bool {
 	return sleep.For(in.lasts, d)
 }
 
-// play carries out one schedule. If a step has ended late, half of the next quiet period may be used
-// to catch up.
+// play carries out one schedule. If a step has ended late, half of the next quiet period may be
+// used to catch up.
 func (in *injector) play(ctx context.Context, steps iter.Seq[Step]) {
 	defer in.wait(0)
 	for s := range steps {

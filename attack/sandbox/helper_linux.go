@@ -195,9 +195,9 @@ func install(filter []unix.SockFilter, caller channel) error {
 	return fmt.Errorf("seccomp: %w; a security policy, such as a container's, may forbid it", errno)
 }
 
-// installAndSend installs a filter, stores its listener in a prepared message, and sends that. Until
-// the caller has the listener, an intercepted call would wait forever, and the runtime makes such
-// calls when it collects garbage, wakes the poller or starts a thread. It does not get to run
+// installAndSend installs a filter, stores its listener in a prepared message, and sends that.
+// Until the caller has the listener, an intercepted call would wait forever, and the runtime makes
+// such calls when it collects garbage, wakes the poller or starts a thread. It does not get to run
 // here: signals are blocked, and nothing between the two calls checks the stack.
 //
 //go:norace

@@ -1,5 +1,5 @@
-# Holdfast under the faults of the other files, through its Redis port and with its default reads.
-# No read may be stale.
+# Holdfast under overlapping faults of its network, power, clients and clocks, through its Redis port
+# and with its default reads. No read may be stale.
 nodes: 3
 ports: [redis, peer]
 start: >
@@ -11,5 +11,6 @@ faults:
   - {kind: partition, nodes: one, for: 3s}
   - {kind: power-loss, nodes: all, for: 500ms}
   - {kind: pause-client, for: 2s}
+  - clock
 for: 20s
 rate: 60

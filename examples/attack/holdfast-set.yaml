@@ -1,15 +1,18 @@
-# Holdfast under the faults of the other files, through its Redis port and with its default
-# durability. No acknowledged write may be lost.
+# Holdfast under crashes and disk errors, through its Redis port and with its default durability.
+# No acknowledged write may be lost, even with the strictest model of a file system.
 nodes: 3
 ports: [redis, peer]
 start: >
   holdfast server --id {id} --peers {each "{id}={peer}"} --data {dir}/data
-  --new --partitions 4 --redis-listen {redis}
+  --new --partitions 4 --redis-listen {redis} --compact-size 64KiB
 client: {driver: redis, strings: true, failed: [UNAVAILABLE]}
 workload: set
+filesystem: posix
 faults:
-  - {kind: partition, nodes: one, for: 3s}
-  - {kind: power-loss, nodes: all, for: 500ms}
-  - {kind: pause-client, for: 2s}
-for: 20s
-rate: 60
+  - power-loss
+  - {kind: kill, for: 500ms}
+  - {kind: sync-error, for: 1s}
+  - {kind: full-disk, for: 1s}
+  - {kind: partition, nodes: one, for: 1s}
+for: 40s
+rate: 100

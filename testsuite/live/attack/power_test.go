@@ -94,7 +94,8 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterLostBytes))
 }
 
-// A node may stop after a disk error, but not lose or contradict anything, and wrong clocks do no harm.
+// A node may stop after a disk error, but not lose or contradict anything, and wrong clocks do no
+// harm.
 func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
 	t.Parallel()
 	binary := program(t)

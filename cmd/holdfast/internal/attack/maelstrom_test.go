@@ -60,47 +60,77 @@ func TestMaelstromCommandsKeepTheirMeaning(t *testing.T) {
 		{"-w echo --time-limit 5", base("echo", 0, 5, 5), nil},
 		{"-w echo --nodes n1 --time-limit 10 --log-stderr", base("echo", 1, 10, 5), func(o *options) { o.Nodes[0], o.LogStderr = "n1", true }},
 		{"-w broadcast --time-limit 5 --rate 10", base("broadcast", 0, 5, 10), nil},
-		{"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology line --latency 10", base("broadcast", 25, 20, 100),
-			func(o *options) { o.Topology, o.Latency = "line", 10*time.Millisecond }},
-		{"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology grid --latency 100 --latency-dist exponential",
-			base("broadcast", 25, 20, 100), func(o *options) { o.Latency, o.LatencyDist = 100*time.Millisecond, "exponential" }},
-		{"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology total", base("broadcast", 25, 20, 100),
-			func(o *options) { o.Topology = "total" }},
-		{"-w broadcast --time-limit 20 --topology tree4 --nemesis partition", base("broadcast", 0, 20, 5),
-			func(o *options) { o.Topology, o.Nemesis = "tree4", partition }},
+		{
+			"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology line --latency 10", base("broadcast", 25, 20, 100),
+			func(o *options) { o.Topology, o.Latency = "line", 10*time.Millisecond },
+		},
+		{
+			"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology grid --latency 100 --latency-dist exponential",
+			base("broadcast", 25, 20, 100), func(o *options) { o.Latency, o.LatencyDist = 100*time.Millisecond, "exponential" },
+		},
+		{
+			"-w broadcast --time-limit 20 --rate 100 --node-count 25 --topology total", base("broadcast", 25, 20, 100),
+			func(o *options) { o.Topology = "total" },
+		},
+		{
+			"-w broadcast --time-limit 20 --topology tree4 --nemesis partition", base("broadcast", 0, 20, 5),
+			func(o *options) { o.Topology, o.Nemesis = "tree4", partition },
+		},
 		{"-w g-set", base("g-set", 0, 60, 5), nil},
 		{"-w pn-counter --time-limit 30 --rate 10 --nemesis partition", base("pn-counter", 0, 30, 10), func(o *options) { o.Nemesis = partition }},
-		{"-w txn-list-append --time-limit 30 --node-count 1 --concurrency 10n --rate 100", base("txn-list-append", 1, 30, 100),
-			func(o *options) { o.Clients = 10 }},
-		{"-w txn-list-append --time-limit 10 --node-count 2 --rate 100 --consistency-models serializable", base("txn-list-append", 2, 10, 100),
-			func(o *options) { o.ConsistencyModels = []string{"serializable"} }},
-		{"-w lin-kv --time-limit 10 --node-count 3 --concurrency 2n --rate 0 --log-stderr", base("lin-kv", 3, 10, 0),
-			func(o *options) { o.Clients, o.LogStderr = 6, true }},
-		{"-w lin-kv --time-limit 60 --node-count 3 --concurrency 10n --rate 100 --nemesis partition --nemesis-interval 3 --test-count 5",
-			base("lin-kv", 3, 60, 100), func(o *options) { o.Clients, o.Nemesis, o.NemesisInterval = 30, partition, 3*time.Second }},
+		{
+			"-w txn-list-append --time-limit 30 --node-count 1 --concurrency 10n --rate 100", base("txn-list-append", 1, 30, 100),
+			func(o *options) { o.Clients = 10 },
+		},
+		{
+			"-w txn-list-append --time-limit 10 --node-count 2 --rate 100 --consistency-models serializable", base("txn-list-append", 2, 10, 100),
+			func(o *options) { o.ConsistencyModels = []string{"serializable"} },
+		},
+		{
+			"-w lin-kv --time-limit 10 --node-count 3 --concurrency 2n --rate 0 --log-stderr", base("lin-kv", 3, 10, 0),
+			func(o *options) { o.Clients, o.LogStderr = 6, true },
+		},
+		{
+			"-w lin-kv --time-limit 60 --node-count 3 --concurrency 10n --rate 100 --nemesis partition --nemesis-interval 3 --test-count 5",
+			base("lin-kv", 3, 60, 100), func(o *options) { o.Clients, o.Nemesis, o.NemesisInterval = 30, partition, 3*time.Second },
+		},
 
 		// The Gossip Glomers.
 		{"-w echo --node-count 1 --time-limit 10", base("echo", 1, 10, 5), nil},
-		{"-w unique-ids --time-limit 30 --rate 1000 --node-count 3 --availability total --nemesis partition", base("unique-ids", 3, 30, 1000),
-			func(o *options) { o.Availability, o.Nemesis = 1, partition }},
-		{"-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100", base("broadcast", 25, 20, 100),
-			func(o *options) { o.Latency = 100 * time.Millisecond }},
-		{"-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition", base("g-counter", 3, 20, 100),
-			func(o *options) { o.Nemesis = partition }},
+		{
+			"-w unique-ids --time-limit 30 --rate 1000 --node-count 3 --availability total --nemesis partition", base("unique-ids", 3, 30, 1000),
+			func(o *options) { o.Availability, o.Nemesis = 1, partition },
+		},
+		{
+			"-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100", base("broadcast", 25, 20, 100),
+			func(o *options) { o.Latency = 100 * time.Millisecond },
+		},
+		{
+			"-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition", base("g-counter", 3, 20, 100),
+			func(o *options) { o.Nemesis = partition },
+		},
 		{"-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000", base("kafka", 2, 20, 1000), func(o *options) { o.Clients = 4 }},
-		{"-w txn-rw-register --node-count 1 --time-limit 20 --rate 1000 --concurrency 2n --consistency-models read-uncommitted --availability total",
+		{
+			"-w txn-rw-register --node-count 1 --time-limit 20 --rate 1000 --concurrency 2n --consistency-models read-uncommitted --availability total",
 			base("txn-rw-register", 1, 20, 1000),
-			func(o *options) { o.Clients, o.ConsistencyModels, o.Availability = 2, []string{"read-uncommitted"}, 1 }},
-		{"-w txn-rw-register --node-count 2 --time-limit 20 --rate 1000 --consistency-models read-committed --nemesis partition",
-			base("txn-rw-register", 2, 20, 1000), func(o *options) { o.ConsistencyModels, o.Nemesis = []string{"read-committed"}, partition }},
+			func(o *options) { o.Clients, o.ConsistencyModels, o.Availability = 2, []string{"read-uncommitted"}, 1 },
+		},
+		{
+			"-w txn-rw-register --node-count 2 --time-limit 20 --rate 1000 --consistency-models read-committed --nemesis partition",
+			base("txn-rw-register", 2, 20, 1000), func(o *options) { o.ConsistencyModels, o.Nemesis = []string{"read-committed"}, partition },
+		},
 
 		// The other flags of `maelstrom test`.
 		{"--log-net-send --log-net-recv", base("lin-kv", 0, 60, 5), func(o *options) { o.LogSend, o.LogReceive = true, true }},
-		{"--key-count 1 --max-txn-length 2 --max-writes-per-key 3", base("lin-kv", 0, 60, 5),
-			func(o *options) { o.Keys, o.MaxTxnLength, o.WritesPerKey = 1, 2, 3 }},
+		{
+			"--key-count 1 --max-txn-length 2 --max-writes-per-key 3", base("lin-kv", 0, 60, 5),
+			func(o *options) { o.Keys, o.MaxTxnLength, o.WritesPerKey = 1, 2, 3 },
+		},
 		{"--nodes a,b,c --node-count 2", base("lin-kv", 2, 60, 5), nil},
-		{"-n e --node f --nodes c,d --nodes-file FILE --concurrency 2n", base("lin-kv", 0, 60, 5),
-			func(o *options) { o.Nodes, o.Clients = maelstrom.Names{"a", "b", "c", "d", "e", "f"}, 12 }},
+		{
+			"-n e --node f --nodes c,d --nodes-file FILE --concurrency 2n", base("lin-kv", 0, 60, 5),
+			func(o *options) { o.Nodes, o.Clients = maelstrom.Names{"a", "b", "c", "d", "e", "f"}, 12 },
+		},
 		{"--no-ssh --username u --password p --ssh-private-key k --strict-host-key-checking", base("lin-kv", 0, 60, 5), nil},
 		{"a --rate 0.5 b -- --c", base("lin-kv", 0, 60, 0.5), func(o *options) { o.Args = []string{"a", "b", "--c"} }},
 	} {
