@@ -107,7 +107,7 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		}
 		cfg.Replay = []report.Replay{{
 			Command: fmt.Sprintf("holdfast attack %s --seed %d --for %v", template.Quote(t.source.file), t.Seed, t.For),
-			Shows:   "Injects the same faults at the same times. Real servers never behave in exactly the same way twice.",
+			Shows:   "Follows the same schedule of faults. Real servers never behave in exactly the same way twice.",
 		}}
 	}
 	if cfg.System, err = newSystem(t, network, dir, cfg.Course); err != nil {

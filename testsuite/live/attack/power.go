@@ -110,6 +110,7 @@ func (n *nemesis) failDisk(ctx context.Context, f *scenario.Fault) {
 	// The log is preallocated, so a node may need no space until it starts again.
 	if failure == disk.Full && f.Sleep(f.For/2) {
 		restart()
+		sleep.For(f.Attack, n.run.scaled(f.For/2)) // However long the restart has taken.
 	}
 	f.Wait()
 	failed := n.disks().RepairDisk(id)
