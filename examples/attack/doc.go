@@ -1,9 +1,9 @@
-// Package gallery holds tests for `holdfast attack` that reproduce known behaviours of Redis, NATS,
-// etcd and PostgreSQL. Each finding NAME.yaml has a control NAME-control.yaml, which changes the
-// one setting that causes the finding. docs/attack-gallery.md describes them.
+// Package gallery holds tests for `holdfast attack` that reproduce anomalies of real servers and
+// storage libraries. If a setting avoids the finding NAME.yaml, the control NAME-control.yaml
+// changes that setting. docs/attack-gallery.md describes them.
 //
-// The directory is a module of its own, because the programs below cmd need the client libraries of
-// NATS and PostgreSQL.
+// The directory is a module of its own, because the programs below cmd need the libraries of those
+// systems.
 //
 // # Invariants
 //

@@ -25,17 +25,18 @@ import (
 // exhibit is one file of the gallery.
 type exhibit struct {
 	name string
-	// finding is a regular expression for the fingerprint of the expected violation. It is empty
-	// for a file that must pass.
+	// finding is a regular expression for the fingerprint of the expected violation, followed by
+	// its message. It is empty for a file that must pass.
 	finding  string
 	programs []string
 }
 
 var (
-	redis    = []string{"redis-server", "redis-cli"}
+	redis    = []string{"redis-server", "redis-cli", "redis-check-aof"}
 	nats     = []string{"nats-server", "attack-nats"}
 	etcd     = []string{"etcd"}
 	postgres = []string{"initdb", "postgres", "psql", "attack-postgres"}
+	embedded = []string{"attack-embedded"}
 )
 
 var exhibits = []exhibit{
@@ -43,8 +44,12 @@ var exhibits = []exhibit{
 	{"redis-sentinel-control", "", redis},
 	{"redis-everysec", "durability/lost-writes", redis},
 	{"redis-everysec-control", "", redis},
+	{"redis-tail", "process/died.*Bad file format", redis},
+	{"redis-tail-control", "", redis},
+	{"nats-directory", "durability/lost-writes", nats},
 	{"nats-sync", "durability/lost-writes", nats},
 	{"nats-sync-control", "", nats},
+	{"etcd-directory", "durability/lost-writes", etcd},
 	{"etcd-reads", "linearizability/", etcd},
 	{"etcd-reads-control", "", etcd},
 	{"etcd-mutex", "mutual-exclusion/two-holders", etcd},
@@ -53,9 +58,23 @@ var exhibits = []exhibit{
 	{"postgres-commit-control", "", postgres},
 	{"postgres-skew", "serializable/G2", postgres},
 	{"postgres-skew-control", "", postgres},
+	{"sqlite-journal", "durability/lost-writes", embedded},
+	{"sqlite-journal-control", "", embedded},
+	{"bbolt-directory", "durability/lost-writes", embedded},
+	{"bbolt-directory-control", "", embedded},
+	{"bbolt-reads", "linearizability/read-then-lost", embedded},
+	{"bbolt-reads-control", "", embedded},
+	{"pebble-reads", "linearizability/read-then-lost", embedded},
+	{"pebble-reads-control", "", embedded},
+	{"goleveldb-manifest", "process/died.*manifest corrupted", embedded},
+	{"badger-empty", "process/died.*Create a new file", embedded},
+	{"badger-directory", "process/died.*file does not exist for table", embedded},
 	{"holdfast-set", "", []string{"holdfast"}},
 	{"holdfast-register", "", []string{"holdfast"}},
 }
+
+// unavoidable lists the findings that have no control, because no setting avoids them.
+var unavoidable = []string{"nats-directory", "etcd-directory", "goleveldb-manifest", "badger-empty", "badger-directory"}
 
 // EXHIBIT-3.
 func TestEveryFileIsListedAndLoads(t *testing.T) {
@@ -66,7 +85,7 @@ func TestEveryFileIsListedAndLoads(t *testing.T) {
 		listed = append(listed, e.name+".yaml")
 		_, err := attack.Load(e.name + ".yaml")
 		require.NoError(t, err)
-		if e.finding != "" {
+		if e.finding != "" && !slices.Contains(unavoidable, e.name) {
 			require.Contains(t, files, e.name+"-control.yaml")
 		}
 	}
@@ -196,6 +215,6 @@ func (e exhibit) expected(v verdict.Verdict) bool {
 		return v.Outcome == verdict.Pass
 	}
 	return slices.ContainsFunc(v.Violations, func(found verdict.Violation) bool {
-		return regexp.MustCompile(e.finding).MatchString(found.Fingerprint)
+		return regexp.MustCompile("(?s)" + e.finding).MatchString(found.Fingerprint + " " + found.Message)
 	})
 }

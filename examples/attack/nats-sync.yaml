@@ -24,3 +24,4 @@ for: 7s
 quiet: 4s
 clients: 3
 rate: 50
+ready: 30s # Without the stream, no final write can succeed.

@@ -1,8 +1,10 @@
 # The control for redis-everysec.yaml: with a sync before each reply, Redis loses nothing.
+# redis-check-aof removes the damaged end of the file that redis-tail.yaml shows.
 nodes: 1
 ports: [client]
 start: >
-  redis-server --bind {client.host} --port {client.port} --save ""
+  echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest;
+  exec redis-server --bind {client.host} --port {client.port} --save ""
   --appendonly yes --appendfsync always
 client: {driver: redis}
 workload: {name: set, settle: 2s}

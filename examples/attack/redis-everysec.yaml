@@ -1,8 +1,10 @@
 # Redis loses acknowledged writes in a power loss if it syncs its append-only file once a second.
+# redis-check-aof removes the damaged end of the file that redis-tail.yaml shows.
 nodes: 1
 ports: [client]
 start: >
-  redis-server --bind {client.host} --port {client.port} --save ""
+  echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest;
+  exec redis-server --bind {client.host} --port {client.port} --save ""
   --appendonly yes --appendfsync everysec
 client: {driver: redis}
 workload: {name: set, settle: 2s}

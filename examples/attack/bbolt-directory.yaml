@@ -1,0 +1,12 @@
+# bbolt does not sync the directory after it has created its file. POSIX then allows a power loss to
+# take the file, with all committed transactions.
+start: attack-embedded -listen {client} -store bbolt # See cmd/attack-embedded.
+client:
+  driver: http
+  insert: {method: POST, path: "/{key}/{value}"}
+  members: {path: "/{key}"}
+workload: {name: set, settle: 2s}
+expect: durable
+filesystem: posix
+faults: [power-loss]
+for: 15s
