@@ -149,12 +149,12 @@ func (c *Cluster) record(n *node, crash Crash) {
 
 // BreakDisk makes calls on a node's disk fail until RepairDisk. The node may then exit, until it
 // has lost power.
-func (c *Cluster) BreakDisk(id uint64, f disk.Failure) {
+func (c *Cluster) BreakDisk(id uint64, f disk.Failure, patience time.Duration) {
 	n := c.nodes[id-1]
 	c.mu.Lock()
 	n.diskBroken = true
 	c.mu.Unlock()
-	n.disk.Break(f)
+	n.disk.Break(f, patience)
 }
 
 // RepairDisk ends BreakDisk, and returns the number of calls that have failed.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
@@ -87,9 +88,13 @@ var programs = map[string]func(){
 	},
 	"sync error": func() {
 		fd := open("f", 0)
-		write(fd, "lost.lost")
+		write(fd, strings.Repeat("x", blockSize)+"kept")
 		expect(unix.Fsync(fd), unix.EIO)
-		check(unix.Pwrite(fd, []byte("kept"), 5))
+		must(unix.Fsync(fd))
+		write(fd, ", too")
+		if os.Getenv("AGAIN") != "" {
+			expect(unix.Fsync(fd), unix.EIO)
+		}
 		must(unix.Fsync(fd))
 	},
 	"full": func() {
@@ -100,6 +105,8 @@ var programs = map[string]func(){
 		expect(unix.Mkdir("d", 0o755), unix.ENOSPC)
 		expect(unix.Fallocate(fd, 0, 0, 1<<20), unix.ENOSPC)
 		check(unix.Pwrite(open("f", 0), []byte("O"), 0))
+		_, err = unix.Pwrite(open("sparse", 0), []byte("x"), 1<<20)
+		expect(err, unix.ENOSPC)
 	},
 	"outside": func() {
 		must(unix.Fsync(synced("../elsewhere", "data")))
@@ -400,22 +407,26 @@ func TestAFileBeyondTheLimitsIsNamed(t *testing.T) {
 
 // ROLLBACK-9.
 func TestAFailedSyncDropsItsData(t *testing.T) {
-	d := newDisk(t)
-	d.Break(OneSyncFails)
-	run(t, d, "sync error")
-	require.Equal(t, 1, d.Repair())
-	require.Equal(t, "lost.kept", read(t, d, "f"))
-	_, err := d.lose(crash.Style{Keep: 1}, crash.Style{})
-	require.NoError(t, err)
-	require.Equal(t, "\x00\x00\x00\x00\x00kept", read(t, d, "f"))
+	for failure, want := range map[Failure]string{OneSyncFails: "kept, too", SyncsFail: strings.Repeat("\x00", 9)} {
+		t.Setenv("AGAIN", map[Failure]string{SyncsFail: "yes"}[failure])
+		d := newDisk(t)
+		d.Break(failure, time.Hour)
+		run(t, d, "sync error")
+		require.Equal(t, strings.Repeat("x", blockSize)+"kept, too", read(t, d, "f"))
+		_, err := d.lose(crash.Style{Keep: 1}, crash.Style{})
+		require.NoError(t, err)
+		require.Equal(t, strings.Repeat("\x00", blockSize)+want, read(t, d, "f"))
+	}
 }
 
 func TestAFullDiskCutsAWriteShort(t *testing.T) {
 	d := newDisk(t)
 	must(os.WriteFile(filepath.Join(d.dir, "f"), []byte("old"), 0o644))
-	d.Break(Full)
+	must(os.WriteFile(filepath.Join(d.dir, "sparse"), nil, 0o644))
+	must(os.Truncate(filepath.Join(d.dir, "sparse"), 2<<20))
+	d.Break(Full, 0)
 	run(t, d, "full")
-	require.Equal(t, 4, d.Repair())
+	require.Equal(t, 5, d.Repair())
 	require.Contains(t, []string{"OldX", "OldXY"}, read(t, d, "f"))
 	powerLoss(t, d)
 	require.Equal(t, "old", read(t, d, "f"))

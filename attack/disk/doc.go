@@ -32,8 +32,8 @@
 //	ROLLBACK-8  A file that exceeds the limits, or cannot be read, counts as synced, and Usage
 //	            names it.
 //	ROLLBACK-9  After a failed sync its data remains readable, but no later sync saves it. A power
-//	            loss takes the bytes that were not written again. Mapped files are the exception:
-//	            a store cannot be seen, so their data merely remains unsynced.
+//	            loss takes it, except in the pages that were written again. Mapped files are the
+//	            exception: a store cannot be seen, so their data merely remains unsynced.
 //
 // # Doubt
 //

@@ -6,9 +6,10 @@ import "time"
 type Failure int
 
 const (
-	// OneSyncFails fails one sync with EIO (ROLLBACK-9), at the site that has had the fewest errors.
+	// OneSyncFails fails one sync with EIO (ROLLBACK-9). It prefers the site that has had the fewest
+	// errors, and a sync that completes a page, which the next append does not write again.
 	OneSyncFails Failure = iota + 1
-	// SyncsFail also fails all later syncs.
+	// SyncsFail fails each sync that has something to write. As on Linux, a retry succeeds.
 	SyncsFail
 	// Full fails the calls that need space with ENOSPC. The first such write to each file is short.
 	Full
@@ -17,23 +18,22 @@ const (
 // breakage is the state of a Failure.
 type breakage struct {
 	failure Failure
-	// trigger waits for the first sync that fails.
+	// trigger waits for the sync of OneSyncFails.
 	trigger *trigger
 	// filled has the files that have had their short write.
 	filled map[fileID]bool
 	calls  int
 }
 
-// Break makes calls fail until Repair, in this program and in later ones.
-func (d *Disk) Break(f Failure) {
+// Break makes calls fail until Repair, in this program and in later ones. After patience,
+// OneSyncFails settles for any sync.
+func (d *Disk) Break(f Failure, patience time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.broken = breakage{failure: f, filled: map[fileID]bool{}}
-	if f != Full {
-		// The fault may be short, so the trigger soon settles for any sync.
-		now := time.Now()
+	if now := time.Now(); f == OneSyncFails {
 		d.broken.trigger = d.points.newTrigger(syncError, now, d.random.IntN)
-		d.broken.trigger.deadline = now.Add(grace)
+		d.broken.trigger.deadline = now.Add(patience)
 	}
 }
 
@@ -46,16 +46,36 @@ func (d *Disk) Repair() int {
 	return calls
 }
 
-// syncFails reports whether a sync fails.
-func (d *Disk) syncFails(s *site, now time.Time) bool {
-	b := &d.broken
-	if b.trigger != nil && d.points.fires(b.trigger, s, true, now) {
+// syncFails reports whether the sync of a file fails. writes is set if the call is a write too.
+func (d *Disk) syncFails(s *site, t *target, writes bool, now time.Time) bool {
+	b, rec := &d.broken, d.files.records[t.id]
+	// What a sync of a directory or of a mapped file has to write is not known.
+	dirty := writes || t.isDir || d.files.mapped[t.id]
+	completesPage := dirty
+	if !dirty && rec != nil && len(rec.undo.written) > 0 {
+		first := rec.undo.written[0].From
+		dirty, completesPage = true, first-first%blockSize+blockSize <= t.size
+	}
+	switch {
+	case !dirty:
+		return false
+	case b.trigger != nil && (completesPage || now.After(b.trigger.deadline)) && d.points.fires(b.trigger, s, true, now):
 		b.trigger = nil
-	} else if b.trigger != nil || b.failure != SyncsFail {
+	case b.failure != SyncsFail:
 		return false
 	}
 	b.calls++
 	return true
+}
+
+// shortLength returns how much of a write fits on a disk that is almost full. It ends at a block,
+// as on Linux. A write within one block is cut anywhere, or small records would rarely be.
+func (d *Disk) shortLength(write span) int64 {
+	n := 1 + d.random.Int64N(write.To-write.From-1)
+	if first := write.From - write.From%blockSize + blockSize; first < write.To {
+		return max(first, (write.From+n)/blockSize*blockSize) - write.From
+	}
+	return n
 }
 
 // full reports whether a call that needs space fails.

@@ -68,7 +68,8 @@ type target struct {
 	link, path, name string
 	id               fileID
 	size             int64
-	isDir            bool
+	// sparse is set if the file has less space than its size.
+	isDir, sparse bool
 }
 
 // prepare saves what a change of a span will destroy. It returns nil if the file is not followed.

@@ -73,6 +73,7 @@ func (d *Disk) inspect(link string, outside func(*FileUsage)) (*target, error) {
 		return nil, ignoreMissing(err)
 	}
 	t := &target{link: link, path: path, id: idOf(info), size: info.Size(), isDir: info.IsDir()}
+	t.sparse = info.Sys().(*syscall.Stat_t).Blocks*512 < t.size
 	var inside bool
 	if t.name, inside = d.relative(path); inside || d.files.records[t.id] != nil {
 		return t, nil
@@ -123,6 +124,9 @@ func (r *request) beginChange(call, name string, needsSpace bool) bool {
 	return true
 }
 
+// synchronousWrite is the kind of call that both writes and syncs.
+const synchronousWrite = "write and sync"
+
 // beginSync reports whether a sync goes ahead, and is to be followed. t may be nil.
 func (r *request) beginSync(call, name string, t *target) bool {
 	d := r.disk
@@ -131,7 +135,7 @@ func (r *request) beginSync(call, name string, t *target) bool {
 	if !follow {
 		return false
 	}
-	if t != nil && d.syncFails(s, time.Now()) {
+	if t != nil && d.syncFails(s, t, call == synchronousWrite, time.Now()) {
 		d.files.drop(t)
 		r.fail(unix.EIO)
 		return false

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/holdfastdb/holdfast/internal/crash"
@@ -28,6 +29,12 @@ const (
 	// Untorn treats names as Ext4 does, but keeps all unsynced changes of the files or none. That
 	// is kinder than Linux, and serves to look past a known problem with torn writes.
 	Untorn Filesystem = "untorn"
+)
+
+// The beginnings of the texts of changes.
+const (
+	creation = "the creation of "
+	removal  = "the removal of "
 )
 
 // maxChanges is the length of a journal at which its older changes become durable.
@@ -210,7 +217,19 @@ func (j *journal) lose(style crash.Style, random crash.Random) (undone []string,
 		}
 	}
 	slices.Reverse(undone)
-	return undone, nil
+	return withoutTemporaryFiles(undone), nil
+}
+
+// withoutTemporaryFiles drops each creation that is directly followed by the removal of its name.
+func withoutTemporaryFiles(undone []string) (rest []string) {
+	for _, text := range undone {
+		if last := len(rest) - 1; last >= 0 && strings.HasPrefix(text, removal) && rest[last] == creation+text[len(removal):] {
+			rest = rest[:last]
+		} else {
+			rest = append(rest, text)
+		}
+	}
+	return rest
 }
 
 func (j *journal) undo(c *nameChange) (happened bool, err error) {

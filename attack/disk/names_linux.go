@@ -61,7 +61,7 @@ func (r *request) create(call string, name pathArgument) error {
 	p, err := r.locate(name)
 	if p.inside && p.info == nil && r.beginChange(call, p.name, true) {
 		to, err := r.disk.names.entry(p.path)
-		r.record(&nameChange{to: to, text: "the creation of " + p.name}, entry{}, p, err)
+		r.record(&nameChange{to: to, text: creation + p.name}, entry{}, p, err)
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func (r *request) remove(name pathArgument, dir bool) error {
 	p, err := r.locate(name)
 	if p.inside && p.info != nil && p.info.IsDir() == dir && r.beginChange("remove", p.name, false) {
 		from, err := r.disk.names.entry(p.path)
-		r.record(&nameChange{from: from, text: "the removal of " + p.name}, from, p, err)
+		r.record(&nameChange{from: from, text: removal + p.name}, from, p, err)
 	}
 	return err
 }

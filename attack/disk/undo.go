@@ -151,10 +151,14 @@ func (u *undoLog) save(file contents, size int64, r span, limit int64) error {
 	return nil
 }
 
-// write takes note of a write to a span that has been saved.
+// write takes note of a write to a span that has been saved. It makes whole pages dirty, so a later
+// sync also saves what a failed one has dropped in them.
 func (u *undoLog) write(r span) {
 	u.written.add(r)
-	u.dropped.remove(r)
+	for _, again := range u.dropped.within(pages(r)) {
+		u.written.add(again)
+	}
+	u.dropped.remove(pages(r))
 }
 
 // sync makes the present size, and the pages of a span, durable.

@@ -127,6 +127,9 @@ func TestUndoLogAgreesWithFullCopies(t *testing.T) {
 				if lowest = min(lowest, len(f.data)); r.To != toEnd {
 					u.write(r)
 				}
+				if r.To != toEnd {
+					r = pages(r)
+				}
 				for i := r.From; i < min(r.To, largest); i++ {
 					dirty[i] = r.To != toEnd
 				}

@@ -47,11 +47,11 @@ func (r *request) write(arg int, flags, offset int64, source func() buffers) err
 	}
 	// O_SYNC includes the bit of O_DSYNC.
 	synchronous := mode&unix.O_DSYNC != 0 || flags&(unix.RWF_DSYNC|unix.RWF_SYNC) != 0
-	switch grows := extent.To > t.size; {
-	case grows && d.broken.failure == Full && !d.broken.filled[t.id] && data.length() > 1:
+	switch grows := extent.To > t.size || d.broken.failure == Full && t.fillsHole(extent); {
+	case grows && d.broken.failure == Full && !d.broken.filled[t.id] && extent.To-extent.From > 1:
 		d.broken.filled[t.id] = true
 		if r.beginChange("write", t.name, true); r.action != sandbox.Block {
-			if n := perform(1 + d.random.Int64N(data.length()-1)); n > 0 {
+			if n := perform(d.shortLength(extent)); n > 0 {
 				r.action = r.call.Return(n)
 				d.finishWrite(r, t, synchronous, from(start))
 			}
@@ -60,7 +60,7 @@ func (r *request) write(arg int, flags, offset int64, source func() buffers) err
 		if r.beginChange("write", t.name, grows) {
 			d.write(t, extent)
 		}
-	case r.beginSync("write and sync", t.name, t):
+	case r.beginSync(synchronousWrite, t.name, t):
 		d.write(t, extent)
 		if offset == atPosition {
 			extent.To = toEnd // Another thread may write first, and move the position.
@@ -70,6 +70,18 @@ func (r *request) write(arg int, flags, offset int64, source func() buffers) err
 		perform(data.length()) // The crash comes during the write, and may tear it.
 	}
 	return nil
+}
+
+// fillsHole reports whether a write inside a file needs space. Preallocated blocks look like holes
+// too, but they do not make a file sparse.
+func (t *target) fillsHole(r span) bool {
+	file, err := os.OpenFile(t.link, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	hole, err := file.Seek(r.From, unix.SEEK_HOLE)
+	return t.sparse && err == nil && hole < r.To
 }
 
 func (d *Disk) write(t *target, r span) {

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/workload"
@@ -71,7 +73,11 @@ func (r *run) writingNodes() (before map[int]bool, ever bool) {
 func (r *run) readFinally(ctx context.Context, nodes nemesis.Nodes) {
 	r.journal.enter("reading")
 	r.journal.log("final reads")
-	errs := r.eachSession(ctx, r.Ready+r.Settle, func(ctx context.Context, s *session) error {
+	ready := r.Ready
+	if r.stuck {
+		ready = min(ready, slowStart) // The nodes have had their time, but may still show a violation.
+	}
+	errs := r.eachSession(ctx, ready+r.Settle, func(ctx context.Context, s *session) error {
 		s.final = true
 		return whileRunning(ctx, nodes, s, func(ctx context.Context) error { return r.Workload.Final(ctx, s) })
 	})
@@ -101,11 +107,12 @@ func whileRunning(ctx context.Context, nodes nemesis.Nodes, s *session, do func(
 	return err
 }
 
-// blameNode leaves the run undecided if a session has an error.
+// blameNode leaves the run undecided if a session has an error, unless an earlier one has.
 func (r *run) blameNode(errs []error, failedTo string) {
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		node := r.sessions[i].node
-		r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d did not %s within %v after the faults had ended: %v%s",
-			node, failedTo, r.Ready, errs[i], LastOutput(r.System.Output(uint64(node)))))
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && !r.stuck {
+		node, now := r.sessions[i].node, time.Now()
+		context := append([]string{LastOutput(r.System.Output(uint64(node)))}, r.describeCrashes(now, now)...)
+		r.stuck, r.found.Undecided = true, append(r.found.Undecided, fmt.Sprintf("node %d did not %s within %v after the faults had ended: %v%s",
+			node, failedTo, r.Ready, errs[i], strings.Join(context, "\n")))
 	}
 }

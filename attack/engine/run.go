@@ -40,6 +40,8 @@ type run struct {
 	began time.Time
 	// excused counts the clients whose node has refused to run with damaged data.
 	excused int
+	// stuck is set if a node runs, but has not served after the faults.
+	stuck bool
 }
 
 // Run executes an attack, and closes the System. It returns an error if the attack could not be
@@ -66,8 +68,8 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		res.Explanations = append(res.Explanations, v.Message)
 	}
 	res.OK, res.Failed, res.Unknown = r.recorder.counts()
-	// The data of the nodes is evidence for a violation, and waste otherwise.
-	err = r.System.Close(res.Verdict.Outcome == verdict.Violated)
+	// The data of the nodes is evidence for a violation or a stuck node, and waste otherwise.
+	err = r.System.Close(res.Verdict.Outcome == verdict.Violated || r.stuck)
 	res.Took = time.Since(started)
 	if err = errors.Join(err, r.save(res, checked), r.journal.close()); err != nil {
 		return nil, err
@@ -259,7 +261,7 @@ func (r *run) judge(checked *workload.Checked) verdict.Verdict {
 	merge(&all, &r.found)
 	if len(r.found.Undecided) > 0 {
 		// The run was cut short, so a list of what it did not get to would only hide the reason.
-		all.Requirements = nil
+		all.Requirements, all.Undecided = nil, r.found.Undecided
 	}
 	v := verdict.Judge(all)
 	v.Consistency, v.Satisfies = checked.Consistency, checked.Satisfies

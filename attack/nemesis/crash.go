@@ -15,8 +15,7 @@ const (
 	servicePoll = 5 * time.Millisecond
 	// seriesGap is the longest time for which nodes serve before the next crash of a series is armed.
 	seriesGap = 60 * time.Millisecond
-	// Second crashes take at most one of this many parts of the time, so that they do not displace
-	// the scheduled faults.
+	// Second crashes take at most one of this many parts of the time.
 	recrashShare = 6
 	// aftermath is how long nodes work with a repaired disk before they lose power.
 	aftermath = 250 * time.Millisecond
@@ -48,7 +47,7 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 	if s.Series {
 		downtime = 0
 	}
-	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.recrashing < in.x.Elapsed()/recrashShare; downtime = 0 {
+	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.hasTimeToRecrash(s); downtime = 0 {
 		next, began := s, in.x.Elapsed()
 		if aim = disk.PowerLossAtStart; s.Kind == Kill {
 			aim = disk.KillAtStart
@@ -72,6 +71,11 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 		in.recrashing += in.x.Elapsed() - began
 	}
 	in.end(ctx, a, s, 0)
+}
+
+// hasTimeToRecrash reports whether a second crash would leave enough time for the scheduled faults.
+func (in *injector) hasTimeToRecrash(s Step) bool {
+	return !s.Opening && in.recrashing < in.x.Elapsed()/recrashShare
 }
 
 // strike waits for a crash point, and begins a crash there.
@@ -115,7 +119,7 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 	in.logf(s.Kind, "%s", in.plan.describe(s))
 	breakDisks := func() {
 		for _, id := range s.Nodes {
-			in.target.DiskErrors.BreakDisk(id, failure)
+			in.target.DiskErrors.BreakDisk(id, failure, s.For/2)
 		}
 	}
 	restart := func() {

@@ -139,7 +139,7 @@ func (f *fake) LosePower(_ context.Context, ids ...uint64) (losses []process.Pow
 	return losses, f.call("power", ids[0], true)
 }
 
-func (f *fake) BreakDisk(id uint64, failure disk.Failure) {
+func (f *fake) BreakDisk(id uint64, failure disk.Failure, _ time.Duration) {
 	f.broken[id], f.calls = true, append(f.calls, fmt.Sprint("break ", id, " ", failure))
 }
 

@@ -247,7 +247,7 @@ func TestASeriesCrashesAsFastAsTheNodeRecovers(t *testing.T) {
 
 func TestDiskErrorsEndWithAPowerLoss(t *testing.T) {
 	for kind, want := range map[Kind]string{
-		SyncError: "break 1 1, repair 1, power 1, start 1, break 1 1, repair 1, power 1, start 1, break 1 2, power 1, repair 1, start 1",
+		SyncError: "break 1 2, power 1, repair 1, start 1, break 1 1, repair 1, power 1, start 1, break 1 2, power 1, repair 1, start 1",
 		FullDisk: strings.Repeat("break 1 3, repair 1, break 1 3, repair 1, power 1, start 1, ", 2) +
 			"break 1 3, repair 1, break 1 3, kill 1, start 1, repair 1, power 1, start 1",
 	} {

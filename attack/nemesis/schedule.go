@@ -58,6 +58,8 @@ type Step struct {
 	// Severe is set if a SyncError fails all syncs instead of one, or if the nodes have to recover
 	// from a kill during a FullDisk.
 	Severe bool
+	// Opening is set if a later fault of the schedule has yet to be injected for the first time.
+	Opening bool
 }
 
 // tracks returns the indexes of the faults in each schedule.
@@ -172,6 +174,7 @@ func (s *scheduler) firstRound() (round []Step) {
 	var total time.Duration
 	for i, fault := range s.track {
 		round = append(round, s.draw(fault))
+		round[i].Opening = i < len(s.track)-1
 		total += round[i].Quiet + round[i].For
 	}
 	available := p.For - p.For/10
@@ -216,7 +219,9 @@ func (s *scheduler) draw(i int) Step {
 		step.Delay = cmp.Or(f.Delay, s.between(lowLatency, highLatency))
 	case Corrupt:
 		step.Seed = s.rand.Uint64()
-	case SyncError, FullDisk:
+	case SyncError:
+		step.Severe = s.drawn[i]%2 == 0
+	case FullDisk:
 		step.Severe = s.drawn[i]%3 == 2
 	case Clock:
 		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in turn.

@@ -62,7 +62,8 @@ type Crashes interface {
 
 // DiskErrors makes the calls of nodes on their files fail.
 type DiskErrors interface {
-	BreakDisk(id uint64, f disk.Failure)
+	// BreakDisk has the meaning of disk.Disk.Break.
+	BreakDisk(id uint64, f disk.Failure, patience time.Duration)
 	// RepairDisk ends BreakDisk, and returns the number of calls that have failed.
 	RepairDisk(id uint64) (failed int)
 }

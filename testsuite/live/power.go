@@ -94,11 +94,11 @@ func (c *Cluster) serving(id uint64) {
 
 // BreakDisk makes calls on a node's disk fail until RepairDisk. The node may stop serving, or exit,
 // until it has lost power. It requires CanLosePower.
-func (f *Fleet) BreakDisk(id uint64, failure disk.Failure) {
+func (f *Fleet) BreakDisk(id uint64, failure disk.Failure, patience time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.node(id).diskBroken, f.node(id).diskFailed = true, true
-	f.node(id).disk.Break(failure)
+	f.node(id).disk.Break(failure, patience)
 }
 
 // RepairDisk ends BreakDisk, and returns the number of calls that have failed.

@@ -100,7 +100,7 @@ func (n *nemesis) failDisk(ctx context.Context, f *scenario.Fault) {
 		return
 	}
 	defer n.failing.Delete(id)
-	a := n.begin(f, func(*faults.Active) { n.disks().BreakDisk(id, failure) })
+	a := n.begin(f, func(*faults.Active) { n.disks().BreakDisk(id, failure, n.run.scaled(f.For/2)) })
 	restart := func() {
 		n.serially(func() {
 			n.Kill(ctx, a, id)
