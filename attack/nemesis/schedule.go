@@ -214,7 +214,10 @@ func (s *scheduler) draw(i int) Step {
 	}
 	switch f.Kind {
 	case Partition:
-		step.Reset = s.drawn[i]%2 == 1
+		// The selections come in a fixed order, and each one alternates between stalls and resets.
+		// So all combinations are tried before any is repeated.
+		selections, _ := s.plan.selections(f) // The plan is valid.
+		step.Reset = (s.drawn[i]%len(selections)+s.drawn[i]/len(selections))%2 == 1
 	case Delay:
 		step.Delay = cmp.Or(f.Delay, s.between(lowLatency, highLatency))
 	case Corrupt:
@@ -268,7 +271,7 @@ func (p Plan) losesPowerAnywhere() bool {
 func (s *scheduler) nextSelection(i int) selection {
 	if len(s.unused[i]) == 0 {
 		s.unused[i], _ = s.plan.selections(s.plan.Faults[i]) // The plan is valid.
-		if s.drawn[i] > 0 {
+		if s.drawn[i] > 0 && s.plan.Faults[i].Kind != Partition {
 			shuffled(s.rand, s.unused[i])
 		}
 	}

@@ -53,7 +53,7 @@ func TestSchedulesKeepTheirInvariants(t *testing.T) {
 				check(s.For == f.For || f.For == 0 && s.For >= shortest && s.For <= longFault, "the duration is as listed")
 				end = s.At + s.For
 				check(end <= p.For, "the fault ends in time")
-				check(s.Reset == (s.Kind == Partition && times[s.Fault]%2 == 1), "partitions alternate")
+				check(!s.Reset || s.Kind == Partition && times[s.Fault] > 0, "the first partition stalls")
 				check(!s.Leader || p.HasLeader, "the leader can be found")
 				check((len(s.Nodes) == 0) == (s.Kind == PauseClient), "nodes are selected")
 				switch {
@@ -85,6 +85,24 @@ func TestDefaultPartitionsVary(t *testing.T) {
 	}
 	p.Seed++
 	require.NotEqual(t, text, p.Describe())
+}
+
+func TestEachShapeOfAPartitionStallsAndResets(t *testing.T) {
+	type combination struct{ leader, bridge, reset bool }
+	for _, c := range []struct {
+		nodes     string
+		hasLeader bool
+		want      int
+	}{{"one", false, 2}, {"", false, 4}, {"", true, 6}} {
+		p := Plan{Nodes: 3, Tolerates: 1, HasLeader: c.hasLeader, For: time.Minute, Faults: []Fault{{Kind: Partition, Nodes: c.nodes}}}
+		for p.Seed = range 10 {
+			seen := map[combination]bool{}
+			for _, s := range slices.Collect(p.Schedules()[0])[:c.want] {
+				seen[combination{s.Leader, s.Bridge != 0, s.Reset}] = true
+			}
+			require.Len(t, seen, c.want)
+		}
+	}
 }
 
 func TestSelections(t *testing.T) {
