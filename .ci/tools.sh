@@ -94,6 +94,7 @@ provide_for_redis() {
 # programs of PostgreSQL outside PATH, and installing them may start a server.
 provide_for_gallery() {
 	local dir nats=v2.15.2
+	provide_for_race || true # SQLite needs the same C compiler.
 	provide redis-server redis-server redis-server || true
 	provide etcd etcd-server etcd || true
 	for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done

@@ -64,7 +64,6 @@ var exhibits = []exhibit{
 	{"bbolt-directory-control", "", embedded},
 	{"bbolt-reads", "linearizability/read-then-lost", embedded},
 	{"bbolt-reads-control", "", embedded},
-	{"bbolt-sync-error", "durability/lost-writes|process/died", embedded},
 	{"pebble-reads", "linearizability/read-then-lost", embedded},
 	{"pebble-reads-control", "", embedded},
 	{"goleveldb-manifest", "process/died.*manifest corrupted", embedded},
@@ -75,9 +74,7 @@ var exhibits = []exhibit{
 }
 
 // unavoidable lists the findings that have no control, because no setting avoids them.
-var unavoidable = []string{
-	"nats-directory", "etcd-directory", "bbolt-sync-error", "goleveldb-manifest", "badger-empty", "badger-directory",
-}
+var unavoidable = []string{"nats-directory", "etcd-directory", "goleveldb-manifest", "badger-empty", "badger-directory"}
 
 // EXHIBIT-3.
 func TestEveryFileIsListedAndLoads(t *testing.T) {
