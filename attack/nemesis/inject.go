@@ -109,7 +109,9 @@ type injector struct {
 	plan   Plan
 	target Target
 	x      *Executor
-	log    func(string)
+	// logging is held during each call of log, since the schedules share it.
+	logging sync.Mutex
+	log     func(string)
 	// lasts ends with the time for faults, or with the first error. It only cuts waits short: a
 	// fault is carried out and undone with the context of the run.
 	lasts context.Context
@@ -122,6 +124,8 @@ type injector struct {
 
 func (in *injector) logf(k Kind, format string, args ...any) {
 	if in.log != nil {
+		in.logging.Lock()
+		defer in.logging.Unlock()
 		in.log(string(k) + ": " + fmt.Sprintf(format, args...))
 	}
 }
