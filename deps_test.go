@@ -42,6 +42,7 @@ var roles = []role{
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},
 	{"attack/driver/etcd", "* grpc google.golang.org/protobuf/...", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "this driver speaks etcd's gRPC API, and knows nothing of Holdfast"},
 	{"attack/...", "*", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "the faults for real processes work with any server"},
+	{"examples/attack/cmd/attack-embedded", "* pebble", "", false, "Pebble is one of the libraries that this wrapper puts under attack"},
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
 	{"cmd/... testsuite/live/... testsuite/clients/...", "* grpc protobuf", "", false, "commands and live tests talk to real servers"},
 	{"testsuite/... internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
