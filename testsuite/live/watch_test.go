@@ -112,7 +112,7 @@ func TestWatchReportsWhatNodesMustNotShow(t *testing.T) {
 		"monotone-progress/commit":     at("follower", 2, 2, 2, 22),
 		"node-failure/stopped-serving": {Failure: "the disk is gone"},
 	} {
-		w := newWatch(&Cluster{})
+		w := newWatch(&Cluster{nodes: []*node{{}, {}}})
 		w.observe(2, 1, at(roleLeader, 3, 9, 9, 77))
 		w.observe(1, 2, at("follower", 2, 3, 3, 33))
 		w.observe(1, 2, bad)
