@@ -215,16 +215,28 @@ func TestTransferMovesTheLeadership(t *testing.T) {
 	t.Parallel()
 	d := converse(t, testOptions(t))
 	d.put("k", "1")
-	before := d.await(together)[0]
-	to := before.Leader%3 + 1
-	var leads nodeRow
-	d.ask(&leads, "TRANSFER %d", to)
-	require.Equal(t, env.NodeID(to), leads.Node)
-	after := d.await(together)[0]
-	require.Equal(t, to, after.Leader)
-	require.Equal(t, before.Term+1, after.Term)
-	d.ask(&leads, "TRANSFER")
-	require.NotEqual(t, env.NodeID(to), leads.Node)
+	for _, named := range []bool{true, false} {
+		// A transfer takes one term. On a busy machine timeouts may cause further elections, and the
+		// transfer is then repeated.
+		for attempt := 1; ; attempt++ {
+			before, command := d.await(together)[0], "TRANSFER"
+			to := before.Leader%3 + 1
+			if named {
+				command += fmt.Sprint(" ", to)
+			}
+			var leads nodeRow
+			d.ask(&leads, "%s", command)
+			after := d.await(together)[0]
+			if after.Term != before.Term+1 && attempt < 10 {
+				continue
+			}
+			require.Equal(t, before.Term+1, after.Term)
+			require.Equal(t, env.NodeID(after.Leader), leads.Node)
+			require.NotEqual(t, before.Leader, after.Leader)
+			require.True(t, !named || after.Leader == to, "node %d leads instead of node %d", after.Leader, to)
+			break
+		}
+	}
 	d.put("k", "2")
 	d.leave()
 }
