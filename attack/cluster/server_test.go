@@ -93,7 +93,10 @@ func ask(conn net.Conn, err error) func(string) (string, error) {
 			return "", err
 		}
 		defer conn.Close()
-		fmt.Fprintln(conn, request)
+		// A reset is reported only once. If the write gets it, the read sees a regular end.
+		if _, err := fmt.Fprintln(conn, request); err != nil {
+			return "", err
+		}
 		reply, err := io.ReadAll(conn)
 		return string(reply), err
 	}
