@@ -127,7 +127,9 @@ func (s *toy) rewrite() (err error) {
 }
 
 func (s *toy) insert(element string) (err error) {
-	if len(s.elements)%20 == 19 && s.bug != "never-syncs" && !strings.HasPrefix(s.bug, "ignores") {
+	// A rewrite would repair what these bugs have done, and draw the crashes away from the appends.
+	appendsOnly := s.bug == "never-syncs" || s.bug == "trusts-the-page-cache" || strings.HasPrefix(s.bug, "ignores")
+	if len(s.elements)%20 == 19 && !appendsOnly {
 		if err := s.rewrite(); err != nil {
 			return err
 		}
@@ -153,6 +155,8 @@ func (s *toy) insert(element string) (err error) {
 func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 	t.Parallel()
 	crashes := []attack.Fault{{Kind: "kill"}, {Kind: "power-loss"}}
+	// A series of power losses would use up the time for the second crashes that follow kills.
+	mostlyKills := []attack.Fault{{Kind: "power-loss", For: 10 * time.Millisecond}, {Kind: "kill"}, {Kind: "kill"}}
 	slots := make(chan struct{}, 4) // The runs mostly wait, so more than -parallel of them can share the machine.
 	var all sync.WaitGroup
 	for _, c := range []struct {
@@ -170,7 +174,7 @@ func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 		{"rewrites-in-place", "", crashes[:1], verdict.Violated, "were lost"},
 		{"refuses-a-torn-record", "", crashes[1:], verdict.Violated, "sets is damaged"},
 		{"refuses-a-torn-record", "untorn", crashes[1:], verdict.Pass, ""},
-		{"trusts-the-page-cache", "", crashes, verdict.Violated, "read by a client and then lost"},
+		{"trusts-the-page-cache", "", mostlyKills, verdict.Violated, "read by a client and then lost"},
 		{"ignores-a-failed-sync", "", []attack.Fault{{Kind: "sync-error"}}, verdict.Violated, "lost"},
 		{"ignores-a-short-write", "", []attack.Fault{{Kind: "full-disk"}}, verdict.Violated, "were lost"},
 		{"expires-by-the-wall-clock", "", []attack.Fault{{Kind: "clock", Offset: 48 * time.Hour}}, verdict.Violated, "were lost"},
