@@ -19,7 +19,7 @@ type fake struct {
 	down, paused map[uint64]bool
 	clientPaused bool
 	broken       map[uint64]bool
-	// offset is that of the clock that was last shifted.
+	// offset is the most recent shift of a clock.
 	offset  time.Duration
 	reads   int64
 	rules   map[relay.Link]relay.Rule
