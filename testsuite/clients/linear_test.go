@@ -1,0 +1,42 @@
+package clients
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/linear"
+)
+
+// A put has the version 126. A node then combines an erase and a put of a Redis client, and another
+// client reads the key.
+func TestCombinedWritesMayShareAVersion(t *testing.T) {
+	operations := func(value string, version uint64) []history.Operation {
+		op := func(id history.OpID, call, ret int64, kind history.Kind, value string, r history.Result) history.Operation {
+			in := history.Input{Kind: kind, Key: "k", Value: value}
+			return history.Operation{ID: id, Call: call, Return: ret, Input: in, Outcome: history.OK, Result: r}
+		}
+		return []history.Operation{
+			op(1, 1, 2, history.Put, "old", history.Result{Version: 126}),
+			op(2, 3, 5, history.Erase, "", history.Result{Found: true}),
+			op(3, 4, 6, history.PutIfAbsent, "new", history.Result{Swapped: true}),
+			op(4, 7, 8, history.Get, "", history.Result{Found: true, Value: value, Version: version}),
+		}
+	}
+	correct := operations("new", 127)
+	require.NotEmpty(t, linear.Check(&history.History{Operations: correct}, linear.Options{}).Findings)
+	res := checkRegisters(history.Header{}, correct)
+	require.Empty(t, res.Findings)
+	require.Empty(t, res.Undecided)
+
+	for message, wrong := range map[string][]history.Operation{
+		`"new" version 126`: operations("new", 126),
+		`"new" version 125`: operations("new", 125),
+		`"old" version 126`: operations("old", 126),
+	} {
+		res := checkRegisters(history.Header{}, wrong)
+		require.Len(t, res.Findings, 1, message)
+		require.Contains(t, res.Findings[0].Message, message)
+	}
+}
