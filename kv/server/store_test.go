@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // hourMs is a TTL or a wait that outlasts any test.
@@ -286,9 +287,15 @@ func TestStoreReportsOutcomesWithoutAMajority(t *testing.T) {
 		if err.(*storeError).notApplied {
 			requireRejected(t, err, codes.Unavailable, "holdfast status")
 			failed = append(failed, key)
-		} else {
-			require.Equal(t, codes.Unknown, status.Code(err), "%v", err)
+			continue
 		}
+		// A node that has noticed that it is cut off sends the client to another one.
+		want := codes.Unknown
+		if strings.Contains(err.Error(), service.ErrCutOff.Error()) {
+			want = codes.Unavailable
+		}
+		require.Equal(t, want, status.Code(err), "%v", err)
+		require.ErrorContains(t, err, "outcome unknown")
 	}
 	requireRejected(t, errOf(s.Get(t.Context(), &storepb.GetRequest{Key: []byte("k")})), codes.Unavailable, "not applied")
 	for id := range c.members {
