@@ -75,13 +75,16 @@ func (r *request) write(arg int, flags, offset int64, source func() buffers) err
 // fillsHole reports whether a write inside a file needs space. Preallocated blocks look like holes
 // too, but they do not make a file sparse.
 func (t *target) fillsHole(r span) bool {
+	if !t.sparse {
+		return false
+	}
 	file, err := os.OpenFile(t.link, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false
 	}
 	defer file.Close()
 	hole, err := file.Seek(r.From, unix.SEEK_HOLE)
-	return t.sparse && err == nil && hole < r.To
+	return err == nil && hole < r.To
 }
 
 func (d *Disk) write(t *target, r span) {
