@@ -155,7 +155,7 @@ func (s *toy) insert(element string) (err error) {
 func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 	t.Parallel()
 	crashes := []attack.Fault{{Kind: "kill"}, {Kind: "power-loss"}}
-	// A series of power losses would use up the time for the second crashes that follow kills.
+	// Only a kill leaves unsynced data in the page cache for the next start.
 	mostlyKills := []attack.Fault{{Kind: "power-loss", For: 10 * time.Millisecond}, {Kind: "kill"}, {Kind: "kill"}}
 	slots := make(chan struct{}, 4) // The runs mostly wait, so more than -parallel of them can share the machine.
 	var all sync.WaitGroup

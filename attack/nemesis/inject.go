@@ -281,11 +281,16 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 		}
 		s.Nodes = hit
 	}
-	series := s.Series
-	if s.Series = false; len(s.Nodes) > 0 {
-		details = slices.Insert(details, 0, strings.TrimSuffix(in.plan.describe(s)+" at "+site, " at "))
+	if len(s.Nodes) > 0 {
+		once := s
+		once.Series = false // The log has a line for each crash of a series.
+		what := in.plan.describe(once)
+		if site != "" {
+			what += " at " + site
+		}
+		details = slices.Insert(details, 0, what)
 	}
-	if series {
+	if s.Series {
 		details = []string{strings.Join(details, "; ")}
 	}
 	for _, line := range details {
