@@ -94,7 +94,7 @@ provide_for_redis() {
 # programs of PostgreSQL outside PATH, and installing them may start a server.
 provide_for_gallery() {
 	local dir nats=v2.15.2
-	provide_for_race || true # SQLite needs the same C compiler.
+	require_c_compiler || true # for SQLite
 	provide redis-server redis-server redis-server || true
 	provide etcd etcd-server etcd || true
 	for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
@@ -105,14 +105,14 @@ provide_for_gallery() {
 	have nats-server || GOBIN=$PROGRAMS/nats-$nats go install github.com/nats-io/nats-server/v2@$nats || true
 }
 
-# provide_for_race fails if the race detector cannot work here.
-provide_for_race() {
+# require_c_compiler fails if cgo cannot work here. The race detector and SQLite need it.
+require_c_compiler() {
 	local cc
 	cc=$(go env CC)
 	export CGO_ENABLED=1
 	have "${cc%% *}" && return
 	in_ci && have apt-get && apt_install gcc libc6-dev && have "${cc%% *}" && return
-	missing "the race detector needs a C compiler, and there is no '$cc' here"
+	missing "this step needs a C compiler, and there is no '$cc' here"
 	return 1
 }
 
