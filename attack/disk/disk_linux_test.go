@@ -97,6 +97,16 @@ var programs = map[string]func(){
 		}
 		must(unix.Fsync(fd))
 	},
+	"preallocated log": func() {
+		fd := open("f", 0)
+		must(unix.Ftruncate(fd, 4*blockSize))
+		write(fd, "within the first page")
+		must(unix.Fsync(fd))
+		write(fd, strings.Repeat("x", blockSize))
+		expect(unix.Fsync(fd), unix.EIO)
+		write(fd, "within the second page")
+		must(unix.Fsync(fd))
+	},
 	"full": func() {
 		fd := open("f", unix.O_APPEND)
 		check(unix.Writev(fd, vectors))
@@ -417,6 +427,17 @@ func TestAFailedSyncDropsItsData(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, strings.Repeat("\x00", blockSize)+want, read(t, d, "f"))
 	}
+}
+
+// ROLLBACK-9: in a preallocated log, too, the failure waits for a sync whose damage the next record
+// does not repair.
+func TestTheSyncThatFailsCompletesAPage(t *testing.T) {
+	d := newDisk(t)
+	d.Break(OneSyncFails, time.Hour)
+	run(t, d, "preallocated log")
+	powerLoss(t, d)
+	const first = "within the first page"
+	require.Equal(t, first+strings.Repeat("\x00", blockSize-len(first)), read(t, d, "f")[:blockSize])
 }
 
 func TestAFullDiskCutsAWriteShort(t *testing.T) {

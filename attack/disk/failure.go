@@ -1,6 +1,9 @@
 package disk
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Failure is a way in which calls on a Disk fail.
 type Failure int
@@ -53,8 +56,9 @@ func (d *Disk) syncFails(s *site, t *target, writes bool, now time.Time) bool {
 	dirty := writes || t.isDir || d.files.mapped[t.id]
 	completesPage := dirty
 	if !dirty && rec != nil && len(rec.undo.written) > 0 {
-		first := rec.undo.written[0].From
-		dirty, completesPage = true, first-first%blockSize+blockSize <= t.size
+		// The size of the file says nothing about this, because a log may be preallocated.
+		reachesPageEnd := func(r span) bool { return pages(r).From+blockSize <= r.To }
+		dirty, completesPage = true, slices.ContainsFunc(rec.undo.written, reachesPageEnd)
 	}
 	switch {
 	case !dirty:
