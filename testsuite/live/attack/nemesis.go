@@ -38,6 +38,8 @@ func newNemesis(r *Run) *nemesis {
 	t := faults.Target{Nodes: r.Store, Network: r.Store.Net()}
 	t.Power, _ = r.Store.(faults.Power)
 	n := &nemesis{Executor: faults.NewExecutor(t, nil), run: r, operator: make(chan struct{}, 1)}
+	// A node may exit after a disk error just as it is killed. Store.Died reports any other exit.
+	n.IgnoreExits = true
 	for id := range uint64(r.Plan.Machines()) {
 		n.nodes = append(n.nodes, id+1)
 	}
