@@ -100,6 +100,8 @@ type node struct {
 	// is the newest id that its replica had.
 	outside, wiped bool
 	replica        uint64
+	// everWiped stays set once the node has rejoined.
+	everWiped bool
 }
 
 // NewCluster reserves the ports of a cluster and starts nothing.

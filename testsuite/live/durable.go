@@ -2,7 +2,9 @@ package live
 
 import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
@@ -27,4 +29,25 @@ func (d durableEntries) observe(node uint64, g *kvpb.GroupStatus) *verdict.Viola
 	}
 	d[r] = max(d[r], min(g.Durable, g.Commit))
 	return nil
+}
+
+// dataSetAside returns a violation for each node that has found its data damaged. No fault of a
+// plan may cause that. Such a node gets its replicas back from the others, so clients do not notice.
+func (c *Cluster) dataSetAside() (violations []verdict.Violation) {
+	files := osio.ReadFS()
+	// A node that is told to rejoin sets its data aside even if there is none.
+	for _, id := range c.those(func(n *node) bool { return !n.everWiped }) {
+		n := c.node(id)
+		numbers, _ := datadir.Damaged(files, n.data) // A node that has not started has no directory.
+		if len(numbers) == 0 {
+			continue
+		}
+		reason, err := datadir.DamagedReason(files, datadir.DamagedPath(files, n.data, numbers[0]))
+		if err != nil {
+			reason = err.Error()
+		}
+		violations = append(violations, *verdict.Violationf(oracle.OracleRecovery, "set-aside",
+			"node %d has set its data aside, although no fault has damaged synced data: %s", n.id, reason).On(0, n.id))
+	}
+	return violations
 }

@@ -127,7 +127,9 @@ func (h *Holdfast) Observed() verdict.Case {
 	if h.watch == nil {
 		return verdict.Case{}
 	}
-	return h.watch.Case()
+	observed := h.watch.Case()
+	observed.Violations = append(observed.Violations, h.dataSetAside()...)
+	return observed
 }
 
 // Said implements target.Observer.

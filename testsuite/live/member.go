@@ -82,7 +82,7 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.node(id)
-	n.wiped, n.replica = true, theGroup(s).GetReplica()
+	n.wiped, n.everWiped, n.replica = true, true, theGroup(s).GetReplica()
 	return nil
 }
 
