@@ -89,7 +89,7 @@ func (m *storeModel) execute(op *storepb.Operation) *storepb.Result {
 	case *storepb.Operation_Increment:
 		n, err := strconv.ParseInt(string(k.value), 10, 64)
 		sum := n + r.Increment.Delta
-		if found && err != nil || (sum > n) != (r.Increment.Delta > 0) {
+		if found && (err != nil || strconv.FormatInt(n, 10) != string(k.value)) || (sum > n) != (r.Increment.Delta > 0) {
 			return nil
 		}
 		m.write(key, strconv.AppendInt(nil, sum, 10), 0, r.Increment.KeepTtl)

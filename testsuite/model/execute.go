@@ -165,12 +165,12 @@ func (p *partition) run(x *execution, s *step) bool {
 	return true
 }
 
-// add returns the sum of a counter and delta, unless the value is not an integer or the sum
-// overflows.
+// add returns the sum of a counter and delta, unless the value is not an integer in its shortest
+// form or the sum overflows.
 func add(counter state, delta int64) (sum string, ok bool) {
 	n := new(big.Int)
 	if counter.found {
-		if _, ok := n.SetString(counter.value, 10); !ok || !n.IsInt64() {
+		if _, ok := n.SetString(counter.value, 10); !ok || !n.IsInt64() || n.String() != counter.value {
 			return "", false
 		}
 	}
