@@ -32,7 +32,8 @@ func (d durableEntries) observe(node uint64, g *kvpb.GroupStatus) *verdict.Viola
 }
 
 // dataSetAside returns a violation for each node that has found its data damaged. No fault of a
-// plan may cause that. Such a node gets its replicas back from the others, so clients do not notice.
+// plan may cause that. Such a node gets its replicas back from the others, so clients do not
+// notice.
 func (c *Cluster) dataSetAside() (violations []verdict.Violation) {
 	files := osio.ReadFS()
 	// A node that is told to rejoin sets its data aside even if there is none.
