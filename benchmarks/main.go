@@ -87,7 +87,7 @@ func run(ctx context.Context, args []string) (err error) {
 		}
 	}
 	var chosen []measure.Store
-	for _, s := range all(program) {
+	for _, s := range append(all(program), stores.Baseline(o.Baseline)) {
 		if slices.Contains(o.Stores, s.Name) {
 			chosen = append(chosen, s)
 		}
@@ -99,7 +99,7 @@ func run(ctx context.Context, args []string) (err error) {
 		unwritten = errors.Join(unwritten, json.NewEncoder(record).Encode(r))
 	})
 	fmt.Print(measure.Tables(results))
-	return errors.Join(err, unwritten)
+	return errors.Join(err, unwritten, measure.Regressions(results))
 }
 
 // newDir creates a directory, and returns what removes it. A shell does that when its input ends,

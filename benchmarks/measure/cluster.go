@@ -40,8 +40,8 @@ type cluster struct {
 	value []byte
 }
 
-// startCluster starts the servers with new data in dir, and waits until they accept writes.
-func startCluster(ctx context.Context, store Store, dir string, valueSize int) (*cluster, error) {
+// startCluster starts the servers with new data in dir, and then calls await.
+func startCluster(ctx context.Context, store Store, dir string, valueSize int, await func(*cluster, context.Context) error) (*cluster, error) {
 	c := &cluster{store: store, dir: dir, running: make([]*process, servers), value: make([]byte, valueSize)}
 	addresses := make([]string, 2*servers)
 	for i := range addresses {
@@ -61,7 +61,7 @@ func startCluster(ctx context.Context, store Store, dir string, valueSize int) (
 			return nil, err
 		}
 	}
-	if err := c.settle(ctx); err != nil {
+	if err := await(c, ctx); err != nil {
 		c.stop()
 		return nil, err
 	}
@@ -69,12 +69,12 @@ func startCluster(ctx context.Context, store Store, dir string, valueSize int) (
 }
 
 // startAnother starts a second cluster of the same store, in a subdirectory with that name.
-func (c *cluster) startAnother(ctx context.Context, name string) (*cluster, error) {
+func (c *cluster) startAnother(ctx context.Context, name string, await func(*cluster, context.Context) error) (*cluster, error) {
 	dir := filepath.Join(c.dir, name)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
-	return startCluster(ctx, c.store, dir, len(c.value))
+	return startCluster(ctx, c.store, dir, len(c.value), await)
 }
 
 // launch starts the server with an ID, on its existing data.
@@ -117,6 +117,19 @@ func (c *cluster) settle(ctx context.Context) error {
 			return fmt.Errorf("the servers lead %v shards", led)
 		}
 		return nil
+	})
+}
+
+// awaitReads waits until all shards serve reads. Unlike settle, it leaves the store empty.
+func (c *cluster) awaitReads(ctx context.Context) error {
+	return c.retry(ctx, func(ctx context.Context) error {
+		client, err := c.store.Open(ctx, c.nodes[0].Clients)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		_, err = client.Shards(ctx)
+		return err
 	})
 }
 

@@ -18,6 +18,7 @@ const (
 	Failover = "failover"
 	Growth   = "growth"
 	Size     = "size"
+	Backup   = "backup"
 	Watch    = "watch"
 	Txn      = "txn"
 	Redis    = "redis"
@@ -45,6 +46,8 @@ type Options struct {
 	Dir string
 	// Holdfast is the path of the program, "" if it is to be built.
 	Holdfast string
+	// Baseline is the path of another version of the program, "" for none.
+	Baseline string
 	// Files are the arguments of Table.
 	Files []string
 }
@@ -63,6 +66,7 @@ const usageText = `Measures Holdfast beside other stores on this machine.
   go run . failover [FLAGS]   time from a kill -9 until every key can be written again
   go run . growth [FLAGS]     memory, disk, restart and throughput with more and more keys
   go run . size [FLAGS]       throughput with many keys, relative to that with few
+  go run . backup [FLAGS]     time of a backup and of a restore, and what clients notice of a backup
   go run . watch [FLAGS]      what 1,000 watches cost that share the keys, and when events come
   go run . txn [FLAGS]        transactions that put two keys, beside puts
   go run . redis [FLAGS]      the port for Redis clients beside Redis: pipelines and a rate limiter
@@ -86,6 +90,8 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Rounds, o.Clients, o.Keys = 1, []int{256}, []int{100_000, 1_000_000}
 	case Size:
 		o.Rounds, o.Clients, o.Keys, o.Stores = 1, []int{256}, []int{100_000, 3_000_000}, []string{reference}
+	case Backup:
+		o.Rounds, o.Clients, o.Keys, o.Stores = 1, []int{64}, []int{2_500_000}, []string{reference}
 	case Watch:
 		o.Rounds, o.Clients, o.Stores = 3, []int{64}, []string{reference}
 	case Txn:
@@ -100,7 +106,7 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Files = args
 		return o, nil
 	default:
-		return o, fmt.Errorf("there is no command %q: use apps, failover, growth, size, watch, txn, redis, table, or none to compare throughput", o.Command)
+		return o, fmt.Errorf("there is no command %q: use apps, failover, growth, size, backup, watch, txn, redis, table, or none to compare throughput", o.Command)
 	}
 	f := o.flags(stores)
 	f.SetOutput(io.Discard) // errors are printed once, by the caller
@@ -116,6 +122,9 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 	if err == nil {
 		err = o.check()
 	}
+	if o.Baseline != "" {
+		o.Stores = append(slices.Clip(o.Stores), Baseline)
+	}
 	return o, err
 }
 
@@ -128,6 +137,9 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	f.StringVar(&o.JSON, "json", "", "`FILE` to which all results are written, one JSON object in each line")
 	f.StringVar(&o.Dir, "dir", "/var/tmp", "`DIRECTORY` for temporary data, on the disk to measure")
 	f.StringVar(&o.Holdfast, "holdfast", "", "`PROGRAM` to measure (default: built from this checkout)")
+	if o.Command != Redis {
+		f.StringVar(&o.Baseline, "baseline", "", "`PROGRAM` of another version to measure too; it is an error if it needs clearly less CPU time")
+	}
 	if o.Command == Failover {
 		return f
 	}
@@ -137,6 +149,9 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	}
 	if o.Command == Size {
 		duration, warming = 5*time.Second, "after a twentieth of it"
+	}
+	if o.Command == Backup {
+		duration = 10 * time.Second
 	}
 	if o.Command == Apps {
 		warming = "after a short time"

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -18,8 +19,7 @@ type process struct {
 	ended chan struct{}
 }
 
-// startProcess starts a program that appends its output to the file log. It does not get the
-// HOLDFAST_ variables of this process, which are settings.
+// startProcess starts a program that appends its output to the file log.
 func startProcess(command []string, log string) (*process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -29,11 +29,7 @@ func startProcess(command []string, log string) (*process, error) {
 	p := &process{cmd: exec.Command(command[0], command[1:]...), log: log, ended: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	for _, variable := range os.Environ() {
-		if !strings.HasPrefix(variable, "HOLDFAST_") {
-			p.cmd.Env = append(p.cmd.Env, variable)
-		}
-	}
+	p.cmd.Env = withoutSettings()
 	started := make(chan error)
 	go func() {
 		// Pdeathsig is sent when the thread that started the process exits, so keep that thread.
@@ -50,6 +46,11 @@ func startProcess(command []string, log string) (*process, error) {
 		return nil, fmt.Errorf("starting %s: %w", command[0], err)
 	}
 	return p, nil
+}
+
+// withoutSettings returns the environment of this process without the HOLDFAST_ variables.
+func withoutSettings() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "HOLDFAST_") })
 }
 
 // kill ends the process by SIGKILL and waits until it has ended.

@@ -16,7 +16,7 @@ type Result struct {
 	// Store is the name of the store.
 	Store string `json:"store"`
 	// Measured is put, get, pipelinedPut, pipelinedGet, limiterOnOne, limiterOnAll, apps, failover,
-	// growth, size, watch or txn.
+	// growth, size, backup, watch or txn.
 	Measured string `json:"measured"`
 	// Workload is the name of the workload if Measured is apps.
 	Workload string `json:"workload,omitempty"`
@@ -52,9 +52,17 @@ const (
 	startMillis   = "start_ms"
 	putsPerSecond = "puts_per_s"
 	getsPerSecond = "gets_per_s"
-	// putRate and getRate are operations per second with many keys, relative to those with few.
+	// putRate and getRate are operations per second with many keys, relative to those with few, or
+	// during a backup, relative to those before it.
 	putRate = "put_rate"
 	getRate = "get_rate"
+	// backupSeconds and backupRate describe a backup of an idle cluster, and busyBackupSeconds one
+	// while clients put. p99Ratio is the latency of these puts, relative to that before the backup.
+	backupSeconds     = "backup_s"
+	backupRate        = "backup_mib_per_s"
+	busyBackupSeconds = "busy_backup_s"
+	p99Ratio          = "p99_ratio"
+	restoreSeconds    = "restore_s"
 	// getMillis, putMillis and eventMillis are median latencies without load, from the start of a
 	// call.
 	getMillis   = "get_ms"

@@ -12,7 +12,8 @@ import (
 type turn func(ctx context.Context, c *cluster, o Options, report func(Result)) error
 
 var turns = map[string]turn{
-	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Watch: watch, Txn: compare, Redis: redis,
+	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Backup: backup,
+	Watch: watch, Txn: compare, Redis: redis,
 }
 
 // redis measures pipelines, and then a rate limiter.
@@ -59,7 +60,7 @@ func takeTurn(ctx context.Context, o Options, store Store, parent string, report
 		return err
 	}
 	defer os.RemoveAll(dir)
-	c, err := startCluster(ctx, store, dir, o.ValueSize)
+	c, err := startCluster(ctx, store, dir, o.ValueSize, (*cluster).settle)
 	if err != nil {
 		return fmt.Errorf("starting: %w", err)
 	}

@@ -19,7 +19,7 @@ type sized struct {
 // size compares a cluster with many keys to one with few. They take turns, since the speed of a
 // machine changes within the minutes that this takes.
 func size(ctx context.Context, many *cluster, o Options, report func(Result)) error {
-	few, err := many.startAnother(ctx, "few")
+	few, err := many.startAnother(ctx, "few", (*cluster).settle)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,9 @@ type Store struct {
 	Command func(n Node) []string
 	// Open returns a client that is connected to the servers at these addresses.
 	Open func(ctx context.Context, addresses []string) (Client, error)
+	// Backup and Restore are the commands that copy the servers' data to a file and back. They may
+	// be nil.
+	Backup, Restore func(addresses []string, file string) []string
 }
 
 // Node is what a server needs to know.

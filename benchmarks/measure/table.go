@@ -54,6 +54,14 @@ var columnsOf = map[string][]column{
 		{"memory MB", memoryMB, 0.5, false},
 		{"disk MB", diskMB, 0.5, false},
 	},
+	Backup: {
+		{"backup s", backupSeconds, 0.5, true},
+		{"MiB/s", backupRate, 0.5, false},
+		{"backup under load s", busyBackupSeconds, 0.5, true},
+		{"puts/s meanwhile ×", putRate, 0.5, false},
+		{"p99 meanwhile ×", p99Ratio, 0.5, false},
+		{"restore s", restoreSeconds, 0.5, true},
+	},
 	Watch: {
 		{"memory MB", memoryMB, 0.5, false},
 		{"server CPU of other puts ×", othersCPU, 0.5, false},
@@ -185,6 +193,9 @@ func (r Result) title() string {
 	return fmt.Sprintf("%s, values of %s B", title, thousands(r.ValueSize))
 }
 
+// measurement names the workload, or else the table.
+func (r Result) measurement() string { return cmp.Or(r.Workload, r.title()) }
+
 // row names what the results in one row have in common.
 func (r Result) row() string {
 	row := r.Store
@@ -200,7 +211,7 @@ func (r Result) row() string {
 // String is for progress messages.
 func (r Result) String() string {
 	first := r.mainColumn()
-	return fmt.Sprintf("%s: %s: %s %s", r.row(), cmp.Or(r.Workload, r.title()), number(r.Values[first.value]), first.head)
+	return fmt.Sprintf("%s: %s: %s %s", r.row(), r.measurement(), number(r.Values[first.value]), first.head)
 }
 
 // writeTable aligns the columns, so that the Markdown can be read as it is.

@@ -35,7 +35,7 @@ type Watcher interface {
 // half, and for puts to watched keys, each of which is delivered. A second cluster without watches
 // is the baseline. The clusters alternate many times, to cancel out noise from other programs.
 func watch(ctx context.Context, c *cluster, o Options, report func(Result)) error {
-	without, err := c.startAnother(ctx, "without")
+	without, err := c.startAnother(ctx, "without", (*cluster).settle)
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,13 @@ import (
 )
 
 func holdfast(name, program string, partitions int, flags ...string) measure.Store {
+	backupCommand := func(verb string) func([]string, string) []string {
+		return func(addresses []string, file string) []string {
+			return []string{program, "backup", verb, file, "--endpoints", strings.Join(addresses, ",")}
+		}
+	}
 	return measure.Store{
-		Name: name,
+		Name: name, Backup: backupCommand("create"), Restore: backupCommand("restore"),
 		Command: func(n measure.Node) []string {
 			var peers []string
 			for i, address := range n.Clients {

@@ -18,6 +18,7 @@ func All(program string) []measure.Store {
 		holdfast("holdfast", program, 16),
 		holdfast("holdfast-1", program, 1),
 		holdfast("holdfast-spread", program, 16, "--spread-leaders"),
+		throughStoreService(holdfast("holdfast-grpc", program, 16)),
 		{Name: "etcd", Command: serveCommand("etcd"), Open: openEtcd},
 		{
 			Name: "nats", Command: serveCommand("nats"), Open: openNATS,
@@ -25,6 +26,9 @@ func All(program string) []measure.Store {
 		},
 	}
 }
+
+// Baseline is another version of Holdfast with default settings. Its clients are today's.
+func Baseline(program string) measure.Store { return holdfast(measure.Baseline, program, 16) }
 
 // serveCommand is the command of an embedded server.
 func serveCommand(store string) func(measure.Node) []string {
