@@ -301,6 +301,9 @@ func (m *model) executeAll(index uint64, ops []kvop.Op, out []machine.OpResult) 
 			m.store(&op, sum.String(), index)
 			out[i] = machine.OpResult{Version: index, Value: []byte(sum.String())}
 		}
+		if op.Kind == kvop.RevokeLease {
+			_, out[i].Found = m.leases[op.Lease]
+		}
 		if op.Kind >= kvop.LeasedPut {
 			if op.Lease != 0 && !m.lease(&op) {
 				status, out := undo()
