@@ -85,6 +85,25 @@ func TestNewestSegmentCutShortIsDamage(t *testing.T) {
 	}
 }
 
+// Goal: an intact segment is not mistaken for one that was cut short, because zeros follow its
+// frames however large they are (WAL-12). Method: commit frames up to several times growBytes into
+// a segment of the default size, and lose the power.
+func TestLargeFramesAreFollowedByZeros(t *testing.T) {
+	for _, size := range []int{256 << 10, growBytes + 1} {
+		disk := newDisk()
+		o := testOptions(disk)
+		o.SegmentBytes = DefaultSegmentBytes
+		l, _ := mustOpen(t, o)
+		last := uint64(2*growBytes/size + 1)
+		for i := range last {
+			commit(t, l, 1, persist(1, 0, 0, []raft.Entry{{Index: i + 1, Term: 1, Data: make([]byte, size)}}))
+		}
+		disk.PowerLoss()
+		_, found := mustOpen(t, o)
+		require.Equal(t, last, found.Groups[0].Restored.LastIndex)
+	}
+}
+
 // Goal: a log of a program that left no note, or an older one, opens, and has the right note from
 // then on. Method: take the note away, and put one of an older segment in its place.
 func TestLogWithoutANoteOpens(t *testing.T) {
