@@ -63,6 +63,9 @@ type Config struct {
 	Partition uint64
 	// Dialer opens network connections. If it is nil, the client uses TCP.
 	Dialer func(ctx context.Context, address string) (net.Conn, error)
+	// Local, if set, opens the streams to the first endpoint without a network connection. It is for
+	// the client that runs inside a node.
+	Local func(ctx context.Context) Stream
 	// TLSDir is a directory with the client's certificate, its private key and the trusted CAs
 	// (tls.crt, tls.key and ca.crt), as created by `holdfast certs create`. The client reloads the
 	// files when they change. Without TLSDir, connections are neither encrypted nor authenticated.

@@ -33,12 +33,21 @@ const (
 	reopenMax = time.Second
 )
 
+// Stream is the client's end of a call of KV.Stream.
+type Stream interface {
+	Send(*kvpb.RequestBatch) error
+	Recv() (*kvpb.ResponseBatch, error)
+	CloseSend() error
+}
+
 // link keeps a stream to an endpoint open.
 type link struct {
 	client *Client
 	ep     int
 	conn   *grpc.ClientConn
-	limit  int
+	// local is Config.Local if the endpoint is in this process. conn then stays idle.
+	local func(context.Context) Stream
+	limit int
 
 	// Canceling ctx ends the stream, and canceling closing ends the attempts to open one. Both
 	// derive from the client's contexts of the same names.
@@ -84,6 +93,9 @@ func (c *Client) addLink(ep int, address string) error {
 		return fmt.Errorf("client: endpoint %q: %w", address, err)
 	}
 	l.conn = conn
+	if address == c.cfg.Endpoints[0] {
+		l.local = c.cfg.Local
+	}
 	l.ctx, l.cancel = context.WithCancel(c.ctx)
 	l.closing, l.stopDialing = context.WithCancel(c.closing)
 	c.links[ep] = l
@@ -167,7 +179,7 @@ func (l *link) serveStream() error {
 	stop := context.AfterFunc(l.closing, cancel)
 	l.connect(ctx)
 	token := l.client.secure.Token()
-	stream, err := kvpb.NewKVClient(l.conn).Stream(ctx, grpc.WaitForReady(true))
+	stream, err := l.openStream(ctx, grpc.WaitForReady(true))
 	if err != nil {
 		stop()
 		return err
@@ -192,8 +204,16 @@ func (l *link) serveStream() error {
 	return err
 }
 
+// openStream opens a stream that lasts at most as long as ctx.
+func (l *link) openStream(ctx context.Context, opts ...grpc.CallOption) (Stream, error) {
+	if l.local != nil {
+		return l.local(ctx), nil
+	}
+	return kvpb.NewKVClient(l.conn).Stream(ctx, opts...)
+}
+
 // receive passes the responses on a stream to the event loop, until the stream ends.
-func (l *link) receive(stream grpc.BidiStreamingClient[kvpb.RequestBatch, kvpb.ResponseBatch]) error {
+func (l *link) receive(stream Stream) error {
 	for {
 		batch, err := stream.Recv()
 		if err != nil {
@@ -205,6 +225,9 @@ func (l *link) receive(stream grpc.BidiStreamingClient[kvpb.RequestBatch, kvpb.R
 
 // connect waits for the connection, and notifies the event loop of the first failed attempt.
 func (l *link) connect(ctx context.Context) {
+	if l.local != nil {
+		return
+	}
 	notified := false
 	for state := l.conn.GetState(); state != connectivity.Ready; state = l.conn.GetState() {
 		if state == connectivity.TransientFailure && !notified {
@@ -269,7 +292,7 @@ func countLarge(reqs []*kvpb.Request) (n int) {
 }
 
 // send sends all queued requests, in as few messages as possible.
-func (l *link) send(ctx context.Context, stream grpc.BidiStreamingClient[kvpb.RequestBatch, kvpb.ResponseBatch]) {
+func (l *link) send(ctx context.Context, stream Stream) {
 	var batch []*kvpb.Request
 	for {
 		l.mu.Lock()

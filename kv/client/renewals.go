@@ -64,7 +64,7 @@ func (l *link) startRenewals(ctx context.Context) <-chan struct{} {
 func (l *link) sendRenewals(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := kvpb.NewKVClient(l.conn).Stream(ctx)
+	stream, err := l.openStream(ctx)
 	if err != nil {
 		return
 	}

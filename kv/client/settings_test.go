@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -23,6 +24,17 @@ type settingTest struct {
 	*testing.T
 	Config
 	dialed chan string
+}
+
+// silentStream accepts all requests, and responds to none.
+type silentStream struct{ ctx context.Context }
+
+func (silentStream) Send(*kvpb.RequestBatch) error { return nil }
+func (silentStream) CloseSend() error              { return nil }
+
+func (s silentStream) Recv() (*kvpb.ResponseBatch, error) {
+	<-s.ctx.Done()
+	return nil, s.ctx.Err()
 }
 
 // settingRows has a test for each field of Config.
@@ -77,6 +89,17 @@ var settingRows = map[string]func(*settingTest){
 	"Dialer": func(t *settingTest) {
 		t.dial()
 		require.Equal(t, t.Endpoints[0], <-t.dialed)
+	},
+	"Local": func(t *settingTest) {
+		opened := make(chan struct{})
+		t.Endpoints = []string{"127.0.0.1:1", "127.0.0.1:2"}
+		t.Local = func(ctx context.Context) Stream {
+			close(opened)
+			return silentStream{ctx}
+		}
+		t.dial()
+		<-opened
+		require.Equal(t, t.Endpoints[1], <-t.dialed, "only the other endpoints are dialed")
 	},
 	"TLSDir": func(t *settingTest) {
 		t.withCertificate()

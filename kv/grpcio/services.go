@@ -69,6 +69,9 @@ const (
 	handshakeTimeout = 5 * time.Second
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
+	// callWorkers is the number of goroutines that are reused for calls. Further calls get a new
+	// goroutine, which spends a sixth of a get's time on growing its stack.
+	callWorkers = 256
 )
 
 // ServerOptions returns the settings of a node's gRPC server.
@@ -81,6 +84,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.ReadBufferSize(dial.BufferBytes),
 		grpc.WriteBufferSize(dial.BufferBytes),
 		grpc.MaxConcurrentStreams(1 << 14),
+		grpc.NumStreamWorkers(callWorkers),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingAfter, Timeout: maxClientPause}),

@@ -1,6 +1,7 @@
 package grpcio
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync"
@@ -19,11 +20,18 @@ const maxBatchesWaiting = 4
 // maxBatchBytes is the default of KVConfig.MaxBatchBytes.
 const maxBatchBytes = 1 << 20
 
+// serverStream is the node's end of a Stream call.
+type serverStream interface {
+	Context() context.Context
+	Recv() (*kvpb.RequestBatch, error)
+	Send(*kvpb.ResponseBatch) error
+}
+
 // clientStream is one Stream call. It has three goroutines: the reader posts batches of requests,
 // the loop collects the responses, and the handler's goroutine sends them.
 type clientStream struct {
 	kv     *KV
-	stream kvpb.KV_StreamServer
+	stream serverStream
 	// conn is nil if connections are not bounded.
 	conn *conn
 	// call is nil if the client did not have to authenticate. It is owned by the loop.
@@ -123,7 +131,9 @@ func (p *pending) subtract(q *pending) {
 const scanBytes = 1 << 20
 
 // Stream implements the KV service.
-func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
+func (k *KV) Stream(stream kvpb.KV_StreamServer) error { return k.serveStream(stream) }
+
+func (k *KV) serveStream(stream serverStream) error {
 	if rejection := useConn(stream.Context()); rejection != nil {
 		return statusOf(rejection)
 	}

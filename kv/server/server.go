@@ -312,7 +312,7 @@ func (s *Server) serve() {
 }
 
 // serviceConfig returns the configuration of the service, whose clients connect with the node's own
-// credentials. Their first endpoint is the node itself.
+// credentials. Their first endpoint is the node itself, whose streams need no connection.
 func (s *Server) serviceConfig() service.Config {
 	own, open := s.cfg.Members[s.cfg.Node], s.cfg.Dial
 	if open == nil {
@@ -330,7 +330,10 @@ func (s *Server) serviceConfig() service.Config {
 		}
 		return open(ctx, address)
 	}
-	cfg := service.Config{Client: client.Config{Endpoints: endpoints, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)}, Guard: s.guard}
+	cfg := service.Config{Guard: s.guard, Client: client.Config{
+		Endpoints: endpoints, Dialer: s.secure.Open(direct, 0, dial.DeadAfter),
+		Local: func(ctx context.Context) client.Stream { return s.kv.LocalStream(ctx) }, // not before the first call
+	}}
 	if s.redisListener != nil {
 		cfg.AttemptTimeout = cmp.Or(s.cfg.redisAttemptTimeout, redis.AttemptTimeout(s.cfg.RedisTimeout))
 	}

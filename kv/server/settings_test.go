@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -423,10 +424,14 @@ func (t *settingTest) withTLS() *settingTest {
 	return t
 }
 
-// readWithOwnClient starts the node, and reads a key with the client that its front ends share.
+// readWithOwnClient starts the node, and reads a key with the configuration of the client that its
+// front ends share. The client connects as it would to another node.
 func (t *settingTest) readWithOwnClient() {
-	store, err := t.start().service.Client()
+	cfg := t.start().serviceConfig().Client
+	cfg.Local = nil
+	store, err := client.Dial(t.Context(), cfg)
 	require.NoError(t, err)
+	defer store.Close()
 	eventually(t, func() bool {
 		_, err := store.Get(t.Context(), []byte("k"))
 		return err == nil

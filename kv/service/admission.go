@@ -102,8 +102,12 @@ func (a *Admission) run(ctx context.Context, conn Conn, req Request, execute fun
 	if a.LacksMemoryFor(req.Kind, req.Bytes) || readOnly && conn.Unsent() > a.MaxUnsent {
 		return 0, ErrOverloaded
 	}
-	bounded, cancel := context.WithTimeout(ctx, a.Timeout+req.Wait)
-	defer cancel()
+	bounded, limit := ctx, a.Timeout+req.Wait
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > limit {
+		var cancel context.CancelFunc
+		bounded, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
 	res := execute(bounded)
 	if res.Bytes < LargeBytes {
 		return res.Code, nil

@@ -19,7 +19,8 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	// Client says how to reach the cluster, with the permissions of a node.
+	// Client says how to reach the cluster, with the permissions of a node. With Client.Local, the
+	// calls that the node serves itself pass through no socket.
 	Client client.Config
 	// AttemptTimeout, if set, replaces that of Client for calls on keys. It must suit the front end
 	// with the shortest timeout.
