@@ -117,10 +117,13 @@ func (x *executor) checkConditions(ops []kvop.Op, res *Result) error {
 // checkRanges checks every kvop.CheckRange against the state before the command, and reports
 // whether any of them failed.
 func (x *executor) checkRanges(ops []kvop.Op, results []OpResult) (changed bool, err error) {
-	checker := rangeChecker{store: x.store, budget: x.limits.maxRangeBytes()}
+	var checker *rangeChecker // most commands need none
 	for i := range ops {
 		if ops[i].Kind != kvop.CheckRange {
 			continue
+		}
+		if checker == nil {
+			checker = &rangeChecker{store: x.store, budget: x.limits.maxRangeBytes()}
 		}
 		holds, err := checker.holds(&ops[i])
 		if err != nil {

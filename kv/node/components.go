@@ -91,6 +91,12 @@ func (n *Node) assemble(deps Deps) (err error) {
 
 	n.components = n.listComponents()
 	for _, c := range n.components {
+		if c.beforeGroups != nil {
+			n.beforeGroups = append(n.beforeGroups, c.beforeGroups)
+		}
+		if c.afterGroups != nil {
+			n.afterGroups = append(n.afterGroups, c.afterGroups)
+		}
 		for _, kind := range c.kinds {
 			for int(kind) >= len(n.receivers) {
 				n.receivers = append(n.receivers, nil)

@@ -28,6 +28,8 @@ type Node struct {
 	front    *front.Front
 
 	components []component
+	// beforeGroups and afterGroups hold these functions of the components that have them.
+	beforeGroups, afterGroups []func(now env.Instant) env.Instant
 	// receivers holds the receive function of each kind of message, except for Raft messages.
 	receivers []receiver
 	// armed is when the host will call Tick.
@@ -99,20 +101,16 @@ func (n *Node) Turn() {
 	}
 	now := n.host.Now()
 	deadline := env.Never
-	for i := range n.components {
-		if turn := n.components[i].beforeGroups; turn != nil {
-			deadline = min(deadline, turn(now))
-		}
+	for _, turn := range n.beforeGroups {
+		deadline = min(deadline, turn(now))
 	}
 	n.turnGroups(now)
 	if n.run.stopped {
 		return
 	}
 	deadline = min(deadline, n.groups.deadline())
-	for i := range n.components {
-		if turn := n.components[i].afterGroups; turn != nil {
-			deadline = min(deadline, turn(now))
-		}
+	for _, turn := range n.afterGroups {
+		deadline = min(deadline, turn(now))
 	}
 	n.flush.start()
 	n.commit.start()

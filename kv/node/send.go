@@ -14,8 +14,8 @@ import (
 
 const (
 	// lateBytes is the size from which a message is encoded off the event loop, if the host
-	// supports that.
-	lateBytes = 32 << 10
+	// supports that. The host encodes into a buffer that it reuses, so this also saves memory.
+	lateBytes = 1 << 10
 	// afterBulk is how long acknowledgements avoid the log channel after an append of at
 	// least Tuning.BulkAppendBytes.
 	afterBulk = time.Second

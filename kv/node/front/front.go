@@ -111,7 +111,7 @@ func New(cfg Config, deps Deps) *Front {
 // response does not have Watching set (NODE-3). It may call reply before it returns.
 func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	kind := kindOf(req.Kind)
-	q := &request{backend: &f.backend, kind: kind, req: req, id: req.Id, reply: reply}
+	q := &request{backend: &f.backend, kind: kind, req: req, id: req.Id, reply: reply, deletesRange: isRangeDelete(req)}
 	if f.Run.Stopped() {
 		q.rejectStopped()
 		return

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 )
 
-// deletesRange reports whether a valid request deletes a range.
-func (q *request) deletesRange() bool {
-	writes := q.req.Kind == kvpb.RequestKind_WRITE || q.req.Kind == kvpb.RequestKind_TXN
-	return writes && len(q.req.Ops) == 1 && q.req.Ops[0].GetKind() == kvpb.OpKind_DELETE_RANGE
+// isRangeDelete reports whether a request deletes a range, provided that it is valid.
+func isRangeDelete(req *kvpb.Request) bool {
+	writes := req.Kind == kvpb.RequestKind_WRITE || req.Kind == kvpb.RequestKind_TXN
+	return writes && len(req.Ops) == 1 && req.Ops[0].GetKind() == kvpb.OpKind_DELETE_RANGE
 }
 
 // limitRangeDelete gives a range delete among ops the node's limit. The limit is part of the log

@@ -20,6 +20,9 @@ type request struct {
 	req   *kvpb.Request
 	id    uint64
 	reply func(*kvpb.Response)
+	// deletesRange is noted on arrival, because the operations of a write have left the CPU cache
+	// by the time of its response.
+	deletesRange bool
 
 	// These fields hold the result of a read. They belong to the apply job until ReadDone.
 	values      []machine.OpResult

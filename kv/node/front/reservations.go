@@ -133,7 +133,7 @@ func (v *reservations) admit(f *Front, q *request) bool {
 // other commit will be sent again. The reservation of a range delete belongs to one request.
 func (v *reservations) responded(q *request, code kvpb.Code) {
 	v.End(&q.write)
-	if q.kind.command != nil && (code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED || q.deletesRange()) {
+	if q.kind.command != nil && (code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED || q.deletesRange) {
 		v.release(q.req.Reservation)
 	}
 }

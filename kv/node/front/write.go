@@ -26,7 +26,7 @@ func (f *Front) write(q *request) {
 		}
 	}
 	q.dropUserBelowQuotas()
-	if q.deletesRange() {
+	if q.deletesRange {
 		f.reservations.reserveForDelete(q, func() { f.admitted(q) })
 	} else if f.reservations.admit(f, q) {
 		f.admitted(q)
@@ -121,7 +121,7 @@ func (q *request) Written(res *machine.Result) {
 		resp.Code = kvpb.Code_INVALID
 		resp.Message = "the request or its result exceeds a limit of the cluster: split it into several requests"
 	}
-	if q.deletesRange() {
+	if q.deletesRange {
 		q.explainRangeDelete(resp)
 	}
 	resp.Results = wireResults(res.Ops)
