@@ -282,6 +282,7 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	case resp.Code != kvpb.Code_OK:
 		return nil, false, fmt.Errorf("holdfast: reading the snapshot of partition %d from %s: %s: %s", p.Partition, s.parts[i].Address, resp.Code, resp.Message)
 	}
+	pairs = slices.Grow(pairs, len(resp.Pairs))
 	for _, x := range resp.Pairs {
 		pairs = append(pairs, Pair{
 			Key: x.Key, Value: x.Value, Version: x.Version, TTL: time.Duration(x.TtlMs) * time.Millisecond, Leased: x.Leased, Lease: x.Lease,

@@ -31,23 +31,22 @@ type RangeQuery struct {
 func (c Cut) Page(q RangeQuery) (pairs []Pair, more bool, err error) {
 	order := keyOrder{q.Reverse}
 	var found, spare []Pair
+	size := 0
+	add := func(key, value []byte, version uint64) bool {
+		if len(found) >= q.Limit || size >= q.Bytes {
+			more = true
+			return false
+		}
+		if q.KeysOnly {
+			value = nil
+		}
+		found = append(found, copyPair(key, value, version))
+		size += len(key) + len(value)
+		return true
+	}
 	for _, v := range c {
-		size := 0
-		found = found[:0]
-		err := v.each(q.Range, order, c.committedWrites(v, q.Range), func(key, value []byte, version uint64) bool {
-			if len(found) >= q.Limit || size >= q.Bytes {
-				more = true
-				return false
-			}
-			if q.KeysOnly {
-				value = nil
-			}
-			both := slices.Concat(key, value)
-			found = append(found, Pair{Key: both[:len(key):len(key)], Value: both[len(key):], Version: version})
-			size += len(both)
-			return true
-		})
-		if err != nil {
+		found, size = found[:0], 0
+		if err := v.each(q.Range, order, c.committedWrites(v, q.Range), add); err != nil {
 			return nil, false, err
 		}
 		if len(found) == 0 {

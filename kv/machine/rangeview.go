@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -111,6 +112,9 @@ func (v *RangeView) each(r kvop.Range, order keyOrder, pending pendingWrites, fn
 	if order.reverse {
 		scan = v.snapshot.ScanBack
 	}
+	if len(pending.deleted) == 0 {
+		return eachMerged(v.keys, scan, r, order, pending.writes, fn)
+	}
 	return eachMerged(v.keys, scan, r, order, pending.writes, func(key, value []byte, version uint64) bool {
 		for _, deleted := range pending.deleted {
 			if deleted.Deletes(key) {
@@ -128,42 +132,52 @@ func eachMerged(
 	r kvop.Range, order keyOrder, pending []write, fn func(key, value []byte, version uint64) bool,
 ) error {
 	slices.SortFunc(pending, func(a, b write) int { return order.compare(a.key, b.key) })
-	wanted := true
-	nextPending := func() {
-		if w := &pending[0]; w.version != 0 {
-			wanted = fn(w.key, w.value, w.version)
-		}
-		pending = pending[1:]
-	}
-	var damaged error
-	stored := func(engineKey, record []byte) bool {
-		key := engineKey[kindLen:]
-		for wanted && len(pending) > 0 && order.compare(pending[0].key, key) < 0 {
-			nextPending()
-		}
-		if !wanted || len(pending) > 0 && bytes.Equal(pending[0].key, key) {
-			return wanted // the pending write replaces the stored key
-		}
-		version, value, err := decodeValue(record)
-		if err != nil {
-			damaged = damagef("key %q is damaged: %w", key, err)
-			return false
-		}
-		wanted = fn(key, value, version)
-		return wanted
-	}
+	m := &merger{order: order, pending: pending, fn: fn, wanted: true}
 	lo, hi := keys.dataRange(r)
-	err := scan(lo, hi, stored)
-	if err == nil {
-		err = damaged
-	}
-	if err != nil {
+	err := scan(lo, hi, m.stored)
+	if err = cmp.Or(err, m.damaged); err != nil {
 		return fmt.Errorf("machine: partition %d: read %v: %w", keys.group, r, err)
 	}
-	for wanted && len(pending) > 0 {
-		nextPending()
+	for m.wanted && len(m.pending) > 0 {
+		m.nextPending()
 	}
 	return nil
+}
+
+// merger is the state of eachMerged.
+type merger struct {
+	order   keyOrder
+	pending []write
+	fn      func(key, value []byte, version uint64) bool
+	// wanted is set until fn returns false.
+	wanted  bool
+	damaged error
+}
+
+// nextPending passes on the first pending write, unless it is a delete.
+func (m *merger) nextPending() {
+	if w := &m.pending[0]; w.version != 0 {
+		m.wanted = m.fn(w.key, w.value, w.version)
+	}
+	m.pending = m.pending[1:]
+}
+
+// stored passes on a pair of the engine, after the pending writes that precede it.
+func (m *merger) stored(engineKey, record []byte) bool {
+	key := engineKey[kindLen:]
+	for m.wanted && len(m.pending) > 0 && m.order.compare(m.pending[0].key, key) < 0 {
+		m.nextPending()
+	}
+	if !m.wanted || len(m.pending) > 0 && bytes.Equal(m.pending[0].key, key) {
+		return m.wanted // the pending write replaces the stored key
+	}
+	version, value, err := decodeValue(record)
+	if err != nil {
+		m.damaged = damagef("key %q is damaged: %w", key, err)
+		return false
+	}
+	m.wanted = m.fn(key, value, version)
+	return m.wanted
 }
 
 // dataRange returns the range [lo, hi) of the engine keys of the user's keys in r.

@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -15,6 +16,19 @@ type Pair struct {
 	TTL   time.Duration
 	Lease uint64
 }
+
+// copyPair returns a pair with its own copy of a key and a value, in one allocation.
+func copyPair(key, value []byte, version uint64) Pair {
+	both := slices.Concat(key, value)
+	pair := Pair{Key: both[:len(key):len(key)], Version: version}
+	if value != nil {
+		pair.Value = both[len(key):]
+	}
+	return pair
+}
+
+// A page with more than fewPairs is likely to become full.
+const fewPairs = 128
 
 // Page describes one page of a scan.
 type Page struct {
@@ -54,10 +68,13 @@ func readPage(keys layout, scan func(lo, hi []byte, fn func(key, value []byte) b
 			damaged = damagef("key %q is damaged: %w", key[kindLen:], err)
 			return false
 		}
-		pair := Pair{Key: bytes.Clone(key[kindLen:]), Version: version}
-		if version > p.Since {
-			pair.Value = bytes.Clone(value)
+		if version <= p.Since {
+			value = nil
 		}
+		if len(pairs) == fewPairs {
+			pairs = slices.Grow(pairs, min(p.Limit, 8*fewPairs)-fewPairs)
+		}
+		pair := copyPair(key[kindLen:], value, version)
 		pairs = append(pairs, pair)
 		size += len(pair.Key) + len(pair.Value)
 		return true

@@ -21,6 +21,9 @@ const (
 	keptCutEvictAfter = time.Second
 	// pagesPerJob bounds the work of one job, in full pages.
 	pagesPerJob = 4
+	// seeksPerJob bounds the partitions that the pages of one job search. Responses to short lists
+	// are then on their way while the next job runs.
+	seeksPerJob = 128
 	// pagesPerCount is how many pages of keys one request counts.
 	pagesPerCount = 16
 )
@@ -94,7 +97,7 @@ func (p *pager) startJob() {
 	}
 }
 
-// pageJob reads pages until it has done the work of pagesPerJob.
+// pageJob reads pages until it has done the work of pagesPerJob or seeksPerJob.
 type pageJob struct {
 	pager *pager
 	pages []*rangePage
@@ -104,9 +107,11 @@ type pageJob struct {
 // Run implements env.Job.
 func (j *pageJob) Run() {
 	l := &j.pager.cfg.Requests
-	for keys, size := 0, 0; j.read < len(j.pages) && keys < pagesPerJob*l.PagePairs && size < pagesPerJob*l.PageBytes; j.read++ {
+	keys, size, seeks := 0, 0, 0
+	for ; j.read < len(j.pages) && keys < pagesPerJob*l.PagePairs && size < pagesPerJob*l.PageBytes && seeks < seeksPerJob; j.read++ {
 		page := j.pages[j.read]
 		page.read()
+		seeks += len(page.cut.state)
 		keys += 1 + int(page.result.Count)
 		for i := range page.pairs {
 			size += len(page.pairs[i].Key) + len(page.pairs[i].Value)

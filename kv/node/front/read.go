@@ -145,10 +145,16 @@ func (q *request) notePage() {
 	l.Observer.If(limit.PageBytes, q.more && len(q.pairs) < q.pageLimit())
 }
 
-func wirePairs(pairs []machine.Pair) (out []*kvpb.Pair) {
+func wirePairs(pairs []machine.Pair) []*kvpb.Pair {
+	if len(pairs) == 0 {
+		return nil
+	}
+	backing := make([]kvpb.Pair, len(pairs))
+	out := make([]*kvpb.Pair, len(pairs))
 	for i := range pairs {
-		p := &pairs[i]
-		out = append(out, &kvpb.Pair{Key: p.Key, Value: p.Value, Version: p.Version})
+		b := &backing[i]
+		b.Key, b.Value, b.Version = pairs[i].Key, pairs[i].Value, pairs[i].Version
+		out[i] = b
 	}
 	return out
 }
