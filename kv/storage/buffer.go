@@ -128,7 +128,9 @@ func (w *writeBuffer) handOver() error {
 	for i := range t.entries {
 		w.order = append(w.order, int32(i))
 	}
-	slices.SortFunc(w.order, func(a, b int32) int { return bytes.Compare(t.key(&t.entries[a]), t.key(&t.entries[b])) })
+	if !t.mostlyAscending() {
+		slices.SortFunc(w.order, func(a, b int32) int { return bytes.Compare(t.key(&t.entries[a]), t.key(&t.entries[b])) })
+	}
 	for _, i := range w.order { // only indexed batches can fail here
 		if e := &t.entries[i]; e.deleted {
 			_ = w.batch.Delete(t.key(e), nil)
@@ -180,6 +182,20 @@ func (t *writeTable) size() int { return len(t.keys) + len(t.values) + entryByte
 
 func (t *writeTable) key(e *writeEntry) []byte   { return t.keys[e.keyAt:][:e.keyLen] }
 func (t *writeTable) value(e *writeEntry) []byte { return t.values[e.valueAt:][:e.valueLen] }
+
+// longRun is the average length of ascending runs of keys from which sorting does not pay.
+const longRun = 32
+
+// mostlyAscending reports whether the keys were written in long ascending runs, as by a restore.
+func (t *writeTable) mostlyAscending() bool {
+	allowed := len(t.entries) / longRun
+	for i := 1; i < len(t.entries) && allowed >= 0; i++ {
+		if bytes.Compare(t.key(&t.entries[i-1]), t.key(&t.entries[i])) > 0 {
+			allowed--
+		}
+	}
+	return allowed >= 0
+}
 
 func (t *writeTable) find(hash uint32, key []byte) *writeEntry {
 	for n := t.buckets[hash%tableBuckets]; n != 0; n = t.entries[n-1].next {

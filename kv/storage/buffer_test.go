@@ -53,6 +53,28 @@ func TestGetsFindWritesThatAreHandedOver(t *testing.T) {
 	require.NoError(t, e.Close())
 }
 
+// Goal: keys that arrive in long ascending runs, which the buffer does not sort, are all stored.
+// Method: write the runs in descending order, as the parallel requests of a restore may.
+func TestAscendingRunsAreStored(t *testing.T) {
+	const runs, length = 20, 100
+	e := openPebble(t, vfs.NewMem(), dataDir, storage.PebbleOptions{})
+	for run := runs - 1; run >= 0; run-- {
+		apply(t, e, func(b env.Batch) {
+			for i := range length {
+				b.Set(fmt.Appendf(nil, "%04d", run*length+i), []byte("v"))
+			}
+		})
+	}
+	n := 0
+	require.NoError(t, e.Scan([]byte("0"), []byte("9"), func(key, _ []byte) bool {
+		require.Equal(t, fmt.Sprintf("%04d", n), string(key))
+		n++
+		return true
+	}))
+	require.Equal(t, runs*length, n)
+	require.NoError(t, e.Close())
+}
+
 // Goal: batches that were gathered survive a crash as a prefix, each whole, also among batches that
 // pass the buffer (STO-1, STO-2). Method: only full memtables are flushed; each batch adds a key
 // and counts, and crashes come all the time.
