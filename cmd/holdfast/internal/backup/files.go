@@ -35,6 +35,14 @@ func (privateFS) Create(name string) (env.File, error) {
 
 type privateFile struct{ *os.File }
 
+// Write implements env.File. The data goes to the disk as it is written: one sync of a whole backup
+// would hold up the log of a node on the same disk.
+func (f privateFile) Write(p []byte) (int, error) {
+	n, err := f.File.Write(p)
+	osio.StartWriteback(f.File)
+	return n, err
+}
+
 // SyncData implements env.File.
 func (f privateFile) SyncData() error { return f.Sync() }
 

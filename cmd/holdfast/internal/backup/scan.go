@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -20,8 +19,9 @@ type snapshot interface {
 	Close() error
 }
 
-// readAhead is how many partitions are read at the same time.
-const readAhead = 4
+// readAhead is how many partitions are read at the same time, and pagesAhead how many pages of each
+// may wait to be written.
+const readAhead, pagesAhead = 4, 4
 
 // scan reads all keys of a snapshot, in the order of a backup.
 type scan struct {
@@ -52,7 +52,7 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 		pages := make([]chan page, len(parts))
 		begin := func(i int) {
 			if i < len(parts) {
-				pages[i] = make(chan page, 1)
+				pages[i] = make(chan page, pagesAhead)
 				reading.Go(func() { s.partition(ctx, parts[i].Partition, pages[i]) })
 			}
 		}
@@ -101,7 +101,7 @@ func (s *scan) partition(ctx context.Context, partition uint64, pages chan<- pag
 			next.From = x.Key
 		}
 		if p.err == nil {
-			p.err = s.pace.spend(ctx, size, time.Since(begin))
+			p.err = s.pace.spend(ctx, len(p.pairs), size, time.Since(begin))
 		}
 		if p.err != nil {
 			more, p.err = false, lost(ctx, p.err)
@@ -127,37 +127,4 @@ func lost(ctx context.Context, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", client.ErrSnapshotGone, err)
-}
-
-// Without a rate limit, a reader rests after each page for restFactor times as long as the page
-// took, which is longer when the nodes are busy. All readers together then have about one page in
-// flight.
-const restFactor = readAhead - 1
-
-// pace throttles readers. A nil pace does not throttle.
-type pace struct {
-	// rate is the limit in bytes per second; 0 rests by restFactor instead.
-	rate int64
-
-	mu   sync.Mutex
-	free time.Time
-}
-
-// spend waits until the next page may be read, given the size and the duration of the last page.
-func (p *pace) spend(ctx context.Context, n int, took time.Duration) error {
-	if p == nil {
-		return nil
-	}
-	wait := restFactor * took
-	if p.rate > 0 {
-		p.mu.Lock()
-		if now := time.Now(); p.free.Before(now) {
-			p.free = now
-		}
-		p.free = p.free.Add(time.Duration(float64(n) / float64(p.rate) * float64(time.Second)))
-		wait = time.Until(p.free)
-		p.mu.Unlock()
-	}
-	sleep.For(ctx, wait)
-	return ctx.Err()
 }
