@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/holdfastdb/holdfast/benchmarks/measure"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
@@ -20,7 +22,13 @@ func throughStoreService(s measure.Store) measure.Store {
 		if err != nil {
 			return nil, err
 		}
-		conn, err := grpc.NewClient("passthrough:///"+addresses[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+		var state resolver.State
+		for _, address := range addresses {
+			state.Addresses = append(state.Addresses, resolver.Address{Addr: address})
+		}
+		nodes := manual.NewBuilderWithScheme("nodes")
+		nodes.InitialState(state)
+		conn, err := grpc.NewClient("nodes:///", grpc.WithResolvers(nodes), grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
 			return nil, errors.Join(err, setup.Close())
 		}
