@@ -45,6 +45,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # upgrade and regression build released commits
       - uses: ./.github/actions/setup
       - if: matrix.step == 'fuzz'
         uses: actions/cache@v4
