@@ -10,8 +10,12 @@ import (
 
 // Without a rate limit, a backup yields to clients. A page that takes more than usualFactor times
 // as long as it could shows that the node is busy. The readers then rest for restFactor times the
-// excess.
-const usualFactor, restFactor = 2, 3
+// excess, but at most for maxRest, so that a node that has stalled once does not stop the backup
+// for much longer.
+const (
+	usualFactor, restFactor = 2, 3
+	maxRest                 = time.Second
+)
 
 // The work for a page and for each of its keys is estimated as that for so many bytes.
 const pageWork, keyWork = 64 << 10, 256
@@ -58,5 +62,6 @@ func (p *pace) rest(keys, bytes int, took time.Duration) time.Duration {
 	if perByte := float64(took) / work; p.fastest == 0 || perByte < p.fastest {
 		p.fastest = perByte
 	}
-	return restFactor * max(0, took-time.Duration(usualFactor*p.fastest*work))
+	excess := took - time.Duration(usualFactor*p.fastest*work)
+	return min(restFactor*max(0, excess), maxRest)
 }

@@ -21,6 +21,7 @@ func TestBackupsYieldOnlyToBusyNodes(t *testing.T) {
 	require.InEpsilon(t, 9*usual, first, 0.01)
 	require.Equal(t, 2*first, p.delay(now, keys, bytes, 5*usual), "a second reader waits for both rests")
 	require.Zero(t, p.delay(now.Add(2*first), keys, bytes, usual), "the node has recovered")
+	require.Equal(t, maxRest, p.delay(now.Add(time.Hour), keys, bytes, time.Minute), "the node has stalled")
 }
 
 // Goal: a rate limit holds for all readers together, however fast the nodes are, and an idle time
