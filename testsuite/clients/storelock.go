@@ -145,7 +145,7 @@ func (l *storeLease) lockAlone(s *rand.Rand) error {
 }
 
 // lockAfterRival waits for a lock that the Go client holds. It repeats the call while the first one
-// is still waiting, which must not cost the lease its place.
+// is still waiting, which must not cost the lease its place, even if the first call then gives up.
 func (l *storeLease) lockAfterRival(s *rand.Rand) error {
 	ctx, cancel := context.WithTimeout(l.run.ctx, l.config.RequestTimeout)
 	defer cancel()
@@ -156,25 +156,41 @@ func (l *storeLease) lockAfterRival(s *rand.Rand) error {
 	}
 	rival := l.holdingOf(c.name, lock)
 	rival.acquired()
-	var calls sync.WaitGroup
+	var firstCall, secondCall sync.WaitGroup
 	var errs [2]error
 	var place uint64
-	for i := range errs {
-		s := fork(s)
-		calls.Go(func() { errs[i] = c.call(s, l.config.RequestTimeout) })
-		if sleep.For(ctx, retryPause+4*l.run.writeTime()) && i == 0 {
-			place = l.placeIn(ctx, c.name, rival.token)
-		}
+	first, second, pause := fork(s), fork(s), retryPause+4*l.run.writeTime()
+	givesUp, wait := first.IntN(2) == 0, l.config.RequestTimeout
+	if givesUp {
+		wait = min(wait, 3*pause)
+	}
+	firstCall.Go(func() { errs[0] = c.call(first, wait) })
+	if sleep.For(ctx, pause) {
+		place = l.placeIn(ctx, c.name, rival.token)
+	}
+	secondCall.Go(func() { errs[1] = c.call(second, l.config.RequestTimeout) })
+	sleep.For(ctx, pause)
+	gaveUpWhileWaiting := false
+	if givesUp {
+		firstCall.Wait()
+		gaveUpWhileWaiting = errs[0] == errNotAcquired && place != 0 && rival.certain()
 	}
 	rival.releasing()
 	_ = lock.Unlock(ctx) // if it fails, the lock expires
-	calls.Wait()
+	firstCall.Wait()
+	secondCall.Wait()
 	c.settle()
 	if errs[0] == nil && place != 0 {
 		l.run.count("places in a queue compared after a repeated Lock", 1)
 		if c.holding.token != place {
 			c.wrong("place", "it waited with version %d, but got token %d after a repeated call", place, c.holding.token)
 		}
+	}
+	if gaveUpWhileWaiting && status.Code(errs[1]) == codes.Aborted && !l.inDoubt && l.certain() {
+		c.wrong("place", "a repeated call lost its place when the first call gave up: %v", errs[1])
+	}
+	if givesUp && errs[0] == errNotAcquired {
+		errs[0] = nil
 	}
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
