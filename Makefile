@@ -39,7 +39,7 @@ fuzz: ## run each fuzz target for FUZZTIME (25000x inputs, or a time)
 fmt: ## format all Go files
 	go tool -modfile=tools.mod gofumpt -w .
 
-generate: ## generate kv/kvpb from its .proto files
+generate: ## generate Go code from the .proto files
 	go run -modfile=tools.mod ./internal/tools/_protogen
 
 tidy: ## tidy go.mod and tools.mod

@@ -273,6 +273,17 @@ const (
 	// RANGE_CHECK returns CONDITION_FAILED if a key in the range may have changed after
 	// range.indexes. Like RANGE, it covers those of range.partitions that the node leads.
 	RequestKind_RANGE_CHECK RequestKind = 33
+	// KEYSPACE_WRITE and KEYSPACE_READ carry the requests of etcd's API to the partition of their
+	// keyspace. They have one op, whose key is the name of the keyspace, and whose value is a Command
+	// or a Query of kv/etcd/etcdpb. The value of the result is a Reply. A KEYSPACE_READ without an op
+	// lists the keyspaces of a partition. They are for nodes and operators, and require feature
+	// level 8.
+	RequestKind_KEYSPACE_WRITE RequestKind = 40
+	RequestKind_KEYSPACE_READ  RequestKind = 41
+	// KEYSPACE_WAIT is a KEYSPACE_READ of changes that waits up to watch_wait_ms for the first one.
+	RequestKind_KEYSPACE_WAIT RequestKind = 42
+	// RESTORE_KEYSPACE is a KEYSPACE_WRITE with a Load that is part of a restore, like RESTORE_PUT.
+	RequestKind_RESTORE_KEYSPACE RequestKind = 43
 )
 
 // Enum value maps for RequestKind.
@@ -299,6 +310,10 @@ var (
 		31: "RANGE",
 		32: "RANGE_NEXT",
 		33: "RANGE_CHECK",
+		40: "KEYSPACE_WRITE",
+		41: "KEYSPACE_READ",
+		42: "KEYSPACE_WAIT",
+		43: "RESTORE_KEYSPACE",
 	}
 	RequestKind_value = map[string]int32{
 		"REQUEST_UNSPECIFIED": 0,
@@ -322,6 +337,10 @@ var (
 		"RANGE":               31,
 		"RANGE_NEXT":          32,
 		"RANGE_CHECK":         33,
+		"KEYSPACE_WRITE":      40,
+		"KEYSPACE_READ":       41,
+		"KEYSPACE_WAIT":       42,
+		"RESTORE_KEYSPACE":    43,
 	}
 )
 
@@ -1170,6 +1189,9 @@ type Request struct {
 	SnapshotEnd  bool   `protobuf:"varint,17,opt,name=snapshot_end,json=snapshotEnd,proto3" json:"snapshot_end,omitempty"`
 	// scan_ttl, for SNAPSHOT_SCAN, asks for Pair.ttl_ms and Pair.leased.
 	ScanTtl bool `protobuf:"varint,18,opt,name=scan_ttl,json=scanTtl,proto3" json:"scan_ttl,omitempty"`
+	// scan_keyspaces, for SNAPSHOT_SCAN, asks for the records of the partition's keyspaces instead of
+	// its keys. Only scan_after and scan_limit apply to them.
+	ScanKeyspaces bool `protobuf:"varint,19,opt,name=scan_keyspaces,json=scanKeyspaces,proto3" json:"scan_keyspaces,omitempty"`
 	// restore is the id of a restore, which the client chooses: not 0, and the same in all its
 	// requests.
 	Restore uint64 `protobuf:"varint,20,opt,name=restore,proto3" json:"restore,omitempty"`
@@ -1376,6 +1398,13 @@ func (x *Request) GetScanTtl() bool {
 	return false
 }
 
+func (x *Request) GetScanKeyspaces() bool {
+	if x != nil {
+		return x.ScanKeyspaces
+	}
+	return false
+}
+
 func (x *Request) GetRestore() uint64 {
 	if x != nil {
 		return x.Restore
@@ -1531,6 +1560,8 @@ type Response struct {
 	// has_ttls, for SNAPSHOT_TAKE, says that the node supports scan_ttl. For SNAPSHOT_SCAN with scan_ttl
 	// it confirms that the pairs have their TTLs. Nodes of older versions do not set it.
 	HasTtls bool `protobuf:"varint,18,opt,name=has_ttls,json=hasTtls,proto3" json:"has_ttls,omitempty"`
+	// has_keyspaces, for SNAPSHOT_TAKE, says that the partition has records for scan_keyspaces.
+	HasKeyspaces bool `protobuf:"varint,19,opt,name=has_keyspaces,json=hasKeyspaces,proto3" json:"has_keyspaces,omitempty"`
 	// restored is set if the restore had already ended in this partition, so the request changed
 	// nothing.
 	Restored bool `protobuf:"varint,20,opt,name=restored,proto3" json:"restored,omitempty"`
@@ -1718,6 +1749,13 @@ func (x *Response) GetNewest() uint64 {
 func (x *Response) GetHasTtls() bool {
 	if x != nil {
 		return x.HasTtls
+	}
+	return false
+}
+
+func (x *Response) GetHasKeyspaces() bool {
+	if x != nil {
+		return x.HasKeyspaces
 	}
 	return false
 }
@@ -7067,7 +7105,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\x12\x14\n" +
-	"\x05count\x18\x06 \x01(\x04R\x05count\"\x92\t\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\"\xb9\t\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -7092,7 +7130,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
 	"scan_since\x18\x10 \x01(\x04R\tscanSince\x12!\n" +
 	"\fsnapshot_end\x18\x11 \x01(\bR\vsnapshotEnd\x12\x19\n" +
-	"\bscan_ttl\x18\x12 \x01(\bR\ascanTtl\x12\x18\n" +
+	"\bscan_ttl\x18\x12 \x01(\bR\ascanTtl\x12%\n" +
+	"\x0escan_keyspaces\x18\x13 \x01(\bR\rscanKeyspaces\x12\x18\n" +
 	"\arestore\x18\x14 \x01(\x04R\arestore\x12!\n" +
 	"\frestore_base\x18\x15 \x01(\x04R\vrestoreBase\x12#\n" +
 	"\rversion_floor\x18\x16 \x01(\x04R\fversionFloor\x12\x1d\n" +
@@ -7113,7 +7152,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x13reservation_release\x18I \x01(\bR\x12reservationRelease\x12-\n" +
 	"\x12reservation_shared\x18J \x01(\bR\x11reservationShared\x125\n" +
 	"\n" +
-	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\"\xe7\a\n" +
+	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\"\x8c\b\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -7134,7 +7173,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05table\x18\x0f \x01(\v2\x19.holdfast.v1.RoutingTableR\x05table\x12#\n" +
 	"\rtable_version\x18\x10 \x01(\x04R\ftableVersion\x12\x16\n" +
 	"\x06newest\x18\x11 \x01(\x04R\x06newest\x12\x19\n" +
-	"\bhas_ttls\x18\x12 \x01(\bR\ahasTtls\x12\x1a\n" +
+	"\bhas_ttls\x18\x12 \x01(\bR\ahasTtls\x12#\n" +
+	"\rhas_keyspaces\x18\x13 \x01(\bR\fhasKeyspaces\x12\x1a\n" +
 	"\brestored\x18\x14 \x01(\bR\brestored\x12-\n" +
 	"\achanges\x18\x1e \x03(\v2\x13.holdfast.v1.ChangeR\achanges\x12#\n" +
 	"\rchanges_after\x18\x1f \x01(\x04R\fchangesAfter\x12\x1a\n" +
@@ -7618,7 +7658,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x14METHOD_NOT_PERMITTED\x10\x05\x12\x11\n" +
 	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
 	"\x16UNSUPPORTED_RESTORE_OP\x10\a\x12\x19\n" +
-	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xdb\x02\n" +
+	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -7643,7 +7683,11 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05RANGE\x10\x1f\x12\x0e\n" +
 	"\n" +
 	"RANGE_NEXT\x10 \x12\x0f\n" +
-	"\vRANGE_CHECK\x10!*\xe8\x01\n" +
+	"\vRANGE_CHECK\x10!\x12\x12\n" +
+	"\x0eKEYSPACE_WRITE\x10(\x12\x11\n" +
+	"\rKEYSPACE_READ\x10)\x12\x11\n" +
+	"\rKEYSPACE_WAIT\x10*\x12\x14\n" +
+	"\x10RESTORE_KEYSPACE\x10+*\xe8\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +

@@ -459,6 +459,18 @@ func (m *Request) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xa0
 	}
+	if m.ScanKeyspaces {
+		i--
+		if m.ScanKeyspaces {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
+	}
 	if m.ScanTtl {
 		i--
 		if m.ScanTtl {
@@ -753,6 +765,18 @@ func (m *Response) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xa0
+	}
+	if m.HasKeyspaces {
+		i--
+		if m.HasKeyspaces {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
 	}
 	if m.HasTtls {
 		i--
@@ -2248,6 +2272,9 @@ func (m *Request) SizeVT() (n int) {
 	if m.ScanTtl {
 		n += 3
 	}
+	if m.ScanKeyspaces {
+		n += 3
+	}
 	if m.Restore != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Restore))
 	}
@@ -2376,6 +2403,9 @@ func (m *Response) SizeVT() (n int) {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Newest))
 	}
 	if m.HasTtls {
+		n += 3
+	}
+	if m.HasKeyspaces {
 		n += 3
 	}
 	if m.Restored {
@@ -3968,6 +3998,26 @@ func (m *Request) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ScanTtl = bool(v != 0)
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ScanKeyspaces", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ScanKeyspaces = bool(v != 0)
 		case 20:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Restore", wireType)
@@ -4787,6 +4837,26 @@ func (m *Response) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.HasTtls = bool(v != 0)
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HasKeyspaces", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.HasKeyspaces = bool(v != 0)
 		case 20:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Restored", wireType)
