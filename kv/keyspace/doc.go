@@ -1,0 +1,34 @@
+// Package keyspace is the state machine behind etcd's API. A keyspace looks like one etcd cluster:
+// it has keys with revisions, a history of their changes, and leases. It consists of records in the
+// partition that its name hashes to, so the log, Raft snapshots, moves and repair carry it like any
+// other state. docs/internals/formats.md specifies the records.
+//
+// Package machine passes commands and queries to the Set of a partition, as messages of package
+// etcdpb. The package is deterministic. Time is an argument, and comes from the log.
+//
+// # Keys and history
+//
+// A key's head holds its revisions, its version and its lease, but not its value. That is stored
+// once, in the change that wrote it, which the head points to. Changes are sorted by revision, so a
+// watch reads them with one scan. A replaced head is kept under the key and the revision that
+// replaced it, so a read in the past takes one seek. A deleted key keeps a head, its tombstone.
+//
+// Compaction only moves the compacted revision, below which reads and new watches fail. A little
+// later the horizon follows, and sweeps delete the records below it. In between, a watch that is
+// just behind can still catch up.
+//
+// # Invariants
+//
+//	ETCD-1  A request that changes keys raises the revision by exactly one, and changes each key at
+//	        most once. The revision is stored together with the changes, and never decreases.
+//	ETCD-2  A request that fails changes nothing. Results do not depend on where batches end.
+//	ETCD-3  A read at a revision that is not compacted sees the keys as they were then. All changes
+//	        from the horizon on can be read, with the values that they replaced.
+//	ETCD-4  A lease ends only when it is revoked, or a TTL of lease time after its last renewal. Its
+//	        keys are deleted in one revision, by the same entry.
+//	ETCD-5  Sweeps delete at least as many changes as are made meanwhile, and a keyspace compacts
+//	        itself when its history exceeds a limit.
+//	ETCD-6  The work and the result of each request are bounded.
+//	ETCD-7  After a restore or a recovery, the revisions of every keyspace exceed those of the old
+//	        cluster, and all older ones are compacted.
+package keyspace

@@ -1,0 +1,146 @@
+package keyspace
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+)
+
+// emptyState returns the state of a keyspace that has no keys, and no history up to its revision.
+func emptyState(revision int64) state {
+	return state{
+		revision: revision, compacted: revision, horizon: revision + 1, swept: position{revision: revision + 1},
+		horizonAt: never, firstDeadline: never,
+	}
+}
+
+// reset deletes all keys and leases, and the history. That takes a revision, so watches end as
+// compacted.
+func (k *space) reset(w Writer) {
+	k.clear(w)
+	k.state = emptyState(k.revision + 1)
+}
+
+// vacant reports whether a load may begin without replacing anything.
+func (s *state) vacant() bool { return s.keys == 0 && s.leases == 0 }
+
+// Vacant reports whether no keyspace has a key or a lease.
+func (s *Set) Vacant() bool {
+	return !slices.ContainsFunc(s.all, func(k *space) bool { return !k.vacant() })
+}
+
+// applyLoad executes a step of a load. Each step may be repeated until the load has finished.
+func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
+	begins := l.Step == etcdpb.Load_BEGIN || l.Step == etcdpb.Load_REPLACE
+	switch {
+	case l.Id == 0, l.Step != etcdpb.Load_ADD && len(l.Records) > 0:
+		return failure(etcdpb.Failure_MALFORMED)
+	case k.load == int64(l.Id):
+	case !begins:
+		return failure(etcdpb.Failure_OTHER_LOAD)
+	case l.Step == etcdpb.Load_BEGIN && k.load == 0 && !k.vacant():
+		return failure(etcdpb.Failure_NOT_EMPTY)
+	default:
+		k.reset(w)
+		k.load = int64(l.Id)
+	}
+	for _, r := range l.Records {
+		if err := k.loadRecord(r); err != nil {
+			return err
+		}
+	}
+	if l.Step == etcdpb.Load_FINISH {
+		if l.Now != 0 {
+			k.skipTo(Floor(k.revision, l.Now))
+		}
+		k.finishLoad(now)
+	}
+	return nil
+}
+
+// maxRevision bounds loaded revisions, so that none overflows.
+const maxRevision = 1 << 62
+
+func (k *space) loadRecord(r *etcdpb.Record) error {
+	kv := r.Kv
+	revision := max(r.Revision, kv.GetModRevision())
+	if revision > maxRevision {
+		return failure(etcdpb.Failure_MALFORMED)
+	}
+	if revision > k.revision {
+		// The history is incomplete even at this revision, whose deletions are unknown.
+		k.revision, k.compacted, k.horizon, k.swept = revision, revision, revision+1, position{revision: revision + 1}
+	}
+	if r.Lease != nil {
+		// The time of the keyspace stands at 0 until the load has finished.
+		if err := k.addLease(r.Lease, 0); !errors.Is(err, failure(etcdpb.Failure_LEASE_EXISTS)) {
+			return err
+		}
+	}
+	if kv == nil {
+		return nil
+	}
+	if len(kv.Key) == 0 || len(kv.Key) > MaxKey || kv.Version <= 0 || kv.CreateRevision <= 0 || kv.ModRevision < kv.CreateRevision {
+		return failure(etcdpb.Failure_MALFORMED)
+	}
+	if old, err := k.head(kv.Key); err != nil || old.exists() {
+		return err
+	}
+	k.loaded++
+	return k.store(&change{
+		key: kv.Key, value: kv.Value,
+		head: head{at: position{kv.ModRevision, k.loaded}, create: kv.CreateRevision, version: kv.Version, lease: kv.Lease},
+	})
+}
+
+// finishLoad opens the keyspace to clients, and starts the TTLs of its leases.
+func (k *space) finishLoad(now Now) { k.load, k.loaded, k.origin = 0, 0, k.timeOfRenewal(now) }
+
+// skipTo raises the revision, and compacts all older ones.
+func (k *space) skipTo(revision int64) {
+	k.revision, k.compacted, k.horizon, k.horizonAt = revision, revision, revision, never
+}
+
+const (
+	// epoch is 2026-01-01 in microseconds since 1970, and tick the time that counts as a revision.
+	epoch, tick = 1_767_225_600_000_000, 100
+	// gap is the least number of revisions that are skipped.
+	gap = 1_000_000_000
+)
+
+// Floor returns the revision at which a keyspace continues in a new cluster (ETCD-7). newest is its
+// highest known revision, and now the time in microseconds since 1970.
+//
+// The old cluster kept running after newest, and other clusters may have been started from the same
+// data. As in package versions, only the clock orders all of them. Revisions count it in coarser
+// units, and from a later date, so that they have at most 13 digits until the year 2057: Lua's JSON
+// encoder, which APISIX uses, keeps only 14. A busy keyspace can therefore outrun the clock. The
+// gap covers that, and the remainder keeps two restores of one backup apart.
+func Floor(newest int64, now uint64) int64 {
+	clock := int64((max(now, epoch) - epoch) / tick)
+	return max(clock, newest+gap+clock%gap)
+}
+
+// Raise gives all keyspaces the revisions of a new cluster, including those that it has not seen
+// (ETCD-7). wall is as for Floor. It finishes the loads with the given ID.
+func (s *Set) Raise(wall, load uint64, now Now, w Writer) error {
+	s.floor = Floor(s.floor, wall)
+	w.Set(s.newSpace("").engineKey(kindState), appendNumbers(nil, []*int64{&s.floor}))
+	for _, k := range s.all {
+		err := s.atomically(k, w, func() error {
+			if k.load == 0 || k.load == int64(load) {
+				k.skipTo(Floor(k.revision, wall))
+			}
+			if k.load != 0 && k.load == int64(load) {
+				k.finishLoad(now)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.updateDue()
+	return nil
+}

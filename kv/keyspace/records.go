@@ -1,0 +1,216 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/raft/canon"
+)
+
+// An engine key consists of the prefix of the Set, the name of the keyspace, a zero byte, and the
+// key of the record, which begins with its kind. Never reuse the number of a kind.
+const (
+	kindState    = "\x01" // state
+	kindLease    = "\x02" // lease, by ID
+	kindHead     = "\x03" // the newest head, by key
+	kindChange   = "\x04" // change, by position
+	kindReplaced = "\x05" // an older head, by key and the revision that replaced it
+	kindAttached = "\x06" // no value, by lease and key
+	kindDeadline = "\x07" // no value, by deadline and lease
+	kindMembers  = "\x08" // etcdpb.Announcements; the only record that outlives a drop
+	kindEnd      = "\x09"
+)
+
+// ErrDamaged is wrapped by the errors about records that no keyspace could have written.
+var ErrDamaged = errors.New("a record of a keyspace is damaged")
+
+func damaged(key string) error { return fmt.Errorf("%w: %.100q", ErrDamaged, key) }
+
+func number(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
+
+func numberAt(key string, at int) int64 {
+	return int64(binary.BigEndian.Uint64([]byte(key[at : at+8])))
+}
+
+func headKey(key []byte) string { return kindHead + string(key) }
+
+func leaseKey(id int64) string { return kindLease + number(id) }
+
+func attachedKey(id int64, key []byte) string { return kindAttached + number(id) + string(key) }
+
+func deadlineKey(deadline, id int64) string { return kindDeadline + number(deadline) + number(id) }
+
+func replacedKey(key []byte, by int64) string {
+	return kindReplaced + string(binary.BigEndian.AppendUint16(nil, uint16(len(key)))) + string(key) + number(by)
+}
+
+// position is the place of a change in the history.
+type position struct {
+	revision int64
+	// index counts the earlier changes of the revision.
+	index int64
+}
+
+func (p position) key() string {
+	return kindChange + number(p.revision) + string(binary.BigEndian.AppendUint32(nil, uint32(p.index)))
+}
+
+// changeKeyLen is the length of position.key.
+const changeKeyLen = 1 + 8 + 4
+
+func positionOf(key string) position {
+	return position{numberAt(key, 1), int64(binary.BigEndian.Uint32([]byte(key[9:])))}
+}
+
+// appendNumbers and readNumbers encode the fields of a record.
+func appendNumbers(dst []byte, fields []*int64) []byte {
+	for _, f := range fields {
+		dst = binary.AppendUvarint(dst, uint64(*f))
+	}
+	return dst
+}
+
+func readNumbers(r *canon.Reader, fields []*int64) {
+	for _, f := range fields {
+		*f = int64(r.Uvarint())
+	}
+}
+
+// decodeNumbers decodes a record that has nothing but numbers.
+func decodeNumbers(key string, value []byte, fields []*int64) error {
+	r := canon.NewReader(value)
+	if readNumbers(&r, fields); r.Done() != nil {
+		return damaged(key)
+	}
+	return nil
+}
+
+// head describes one version of a key. It is zero if the key has no record.
+type head struct {
+	// at is the position of the change that wrote the version.
+	at position
+	// version is 0 in a tombstone. size is the length of the value.
+	create, version, lease, size int64
+}
+
+func (h *head) fields() []*int64 {
+	return []*int64{&h.at.revision, &h.at.index, &h.create, &h.version, &h.lease, &h.size}
+}
+
+func (h *head) exists() bool { return h.version != 0 }
+
+func (h *head) encode() []byte { return appendNumbers(make([]byte, 0, 32), h.fields()) }
+
+// keyValue returns the key as clients see it.
+func (h *head) keyValue(key, value []byte) *etcdpb.KeyValue {
+	return &etcdpb.KeyValue{Key: key, Value: value, CreateRevision: h.create, ModRevision: h.at.revision, Version: h.version, Lease: h.lease}
+}
+
+// change is a put or a deletion of a key.
+type change struct {
+	// previous is zero if the key did not exist.
+	head, previous head
+	key, value     []byte
+}
+
+func (c *change) encode() []byte {
+	dst := appendNumbers(make([]byte, 0, 64+len(c.key)+len(c.value)), c.head.fields())
+	return append(canon.AppendString(appendNumbers(dst, c.previous.fields()), c.key), c.value...)
+}
+
+// decodeChange decodes a record of kindChange. The result shares memory with value.
+func decodeChange(key string, value []byte) (c change, err error) {
+	r := canon.NewReader(value)
+	readNumbers(&r, c.head.fields())
+	readNumbers(&r, c.previous.fields())
+	c.key = r.Bytes(r.Uvarint())
+	c.value = r.Rest()
+	if r.Err() != nil || len(key) != changeKeyLen || c.head.at != positionOf(key) || c.head.size != int64(len(c.value)) {
+		return c, damaged(key)
+	}
+	return c, nil
+}
+
+// recordOverhead is the approximate size of the records of a change, besides keys and values.
+const recordOverhead = 64
+
+// garbage returns the size of what a sweep deletes when it passes the change.
+func (c *change) garbage() (bytes int64) {
+	if c.previous.exists() {
+		bytes += recordOverhead + 2*int64(len(c.key)) + c.previous.size
+	}
+	if !c.head.exists() {
+		bytes += recordOverhead + 2*int64(len(c.key))
+	}
+	return bytes
+}
+
+// lease is a lease. ttl is in seconds, and deadline in the time of its keyspace.
+type lease struct{ ttl, deadline, keys, keyBytes int64 }
+
+func (l *lease) fields() []*int64 { return []*int64{&l.ttl, &l.deadline, &l.keys, &l.keyBytes} }
+
+// state is what a keyspace keeps in memory. Its times are milliseconds of lease time since origin.
+type state struct {
+	// compacted is the first revision that can be read, and horizon the first whose changes can.
+	revision, compacted, horizon int64
+	// nextHorizon becomes the horizon at horizonAt, unless that is never.
+	nextHorizon, horizonAt int64
+	// swept is the first change that no sweep has passed. debt counts the changes since the last
+	// sweep, while it is below the horizon.
+	swept position
+	debt  int64
+	// firstDeadline is at or before the deadline of every lease.
+	firstDeadline, origin int64
+
+	keys, leases, bytes, historyBytes int64
+	// load is the ID of the unfinished load, or 0. loaded counts the keys that it has added.
+	load, loaded int64
+}
+
+func (s *state) fields() []*int64 {
+	return []*int64{
+		&s.revision, &s.compacted, &s.horizon, &s.nextHorizon, &s.horizonAt, &s.swept.revision, &s.swept.index, &s.debt,
+		&s.firstDeadline, &s.origin, &s.keys, &s.leases, &s.bytes, &s.historyBytes, &s.load, &s.loaded,
+	}
+}
+
+// splitKey splits an engine key without the prefix of the Set. The name is empty in the record of
+// the floor.
+func splitKey(rest []byte) (name, key string, ok bool) {
+	for i, b := range rest {
+		if b == 0 {
+			return string(rest[:i]), string(rest[i+1:]), i+1 < len(rest)
+		}
+	}
+	return "", "", false
+}
+
+// CheckRecord validates a record by itself, given its engine key without the prefix of the Set.
+func CheckRecord(rest, value []byte) error {
+	name, key, ok := splitKey(rest)
+	switch {
+	case !ok:
+	case name == "" && key == kindState:
+		return decodeNumbers(key, value, []*int64{new(int64)})
+	case CheckName(name) != nil:
+	case key == kindState:
+		return decodeNumbers(key, value, new(state).fields())
+	case key[:1] == kindLease && len(key) == 9:
+		return decodeNumbers(key, value, new(lease).fields())
+	case key[:1] == kindHead && len(key) > 1, key[:1] == kindReplaced && len(key) > 11:
+		return decodeNumbers(key, value, new(head).fields())
+	case key[:1] == kindChange:
+		_, err := decodeChange(key, value)
+		return err
+	case len(value) == 0 && (key[:1] == kindAttached && len(key) > 9 || key[:1] == kindDeadline && len(key) == 17):
+		return nil
+	case key == kindMembers && proto.Unmarshal(value, &etcdpb.Announcements{}) == nil:
+		return nil
+	}
+	return damaged(string(rest))
+}

@@ -1,0 +1,311 @@
+package keyspace
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+)
+
+// never is a time that does not come.
+const never = math.MaxInt64
+
+// Now is the time of a command or a query.
+type Now struct {
+	// Lease is the lease time (MACH-15), and Margin how far it may lag behind the leader's clock.
+	Lease, Margin time.Duration
+	// Log is the log time.
+	Log int64
+}
+
+// Set holds the keyspaces of one partition. It is not safe for concurrent use.
+type Set struct {
+	// Limits must be the same on all replicas.
+	Limits Limits
+
+	engine env.Reader
+	prefix []byte
+	// all are sorted by name. A keyspace is listed once a command has been applied to it.
+	all []*space
+	// floor is the revision at which new keyspaces start, or 0 if they start like a new etcd.
+	floor int64
+	// due is the earliest lease time at which Advance has work.
+	due time.Duration
+	// revisions counts the commands that have changed a revision since Open.
+	revisions uint64
+	// dirty is set if a table has writes in the current batch.
+	dirty bool
+}
+
+// space is one keyspace.
+type space struct {
+	name   string
+	limits *Limits
+	table
+	state
+}
+
+// failure is the error of a request that is rejected. Any other error is fatal.
+type failure etcdpb.Failure
+
+func (f failure) Error() string { return etcdpb.Failure(f).String() }
+
+// Open loads the keyspaces whose engine keys begin with prefix. Its last byte must not be 0xff.
+func Open(engine env.Reader, prefix []byte) (*Set, error) {
+	s := &Set{Limits: DefaultLimits(), engine: engine, prefix: prefix}
+	end := slices.Clone(prefix)
+	end[len(end)-1]++
+	for from := prefix; ; {
+		var name string
+		found, ok := false, true
+		err := engine.Scan(from, end, func(key, _ []byte) bool {
+			name, _, ok = splitKey(key[len(prefix):])
+			found = true
+			return false
+		})
+		switch {
+		case err != nil:
+			return nil, err
+		case !ok:
+			return nil, damaged(string(from))
+		case !found:
+			s.updateDue()
+			return s, nil
+		}
+		k, fields := s.newSpace(name), []*int64{&s.floor}
+		if name != "" { // the floor sorts first
+			s.all, fields = append(s.all, k), k.fields()
+		}
+		if _, err := k.getNumbers(kindState, fields); err != nil {
+			return nil, err
+		}
+		from = k.engineKey(kindEnd)
+	}
+}
+
+// newSpace returns a keyspace that has not been written to.
+func (s *Set) newSpace(name string) *space {
+	k := &space{name: name, limits: &s.Limits, table: table{engine: s.engine, prefix: slices.Concat(s.prefix, []byte(name), []byte{0})}}
+	k.state = state{revision: 1, compacted: -1, horizonAt: never, firstDeadline: never}
+	if s.floor != 0 {
+		k.state = emptyState(s.floor)
+	}
+	return k
+}
+
+// find returns a keyspace, whether it is listed, and its place in the list.
+func (s *Set) find(name []byte) (k *space, listed bool, at int) {
+	at, listed = slices.BinarySearchFunc(s.all, name, func(k *space, name []byte) int { return cmp.Compare(k.name, string(name)) })
+	if listed {
+		return s.all[at], true, at
+	}
+	return s.newSpace(string(name)), false, at
+}
+
+// decoding is how commands and queries are read. Each nested transaction takes two levels.
+var decoding = proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 2*maxNesting + 8}
+
+// Apply executes an encoded etcdpb.Command, and returns the encoded etcdpb.Reply. name must be
+// valid. An error is fatal.
+func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
+	k, listed, at := s.find(name)
+	var c etcdpb.Command
+	reply := &etcdpb.Reply{}
+	err := s.atomically(k, w, func() error {
+		switch {
+		case decoding.Unmarshal(command, &c) != nil:
+			return failure(etcdpb.Failure_MALFORMED)
+		case !listed && len(s.all) >= s.Limits.Keyspaces:
+			return failure(etcdpb.Failure_TOO_MANY_KEYSPACES)
+		}
+		return k.apply(&c, now, w, reply)
+	})
+	if err == nil && !listed {
+		s.all = slices.Insert(s.all, at, k)
+	}
+	s.updateDue()
+	return k.encodeReply(reply, err)
+}
+
+// atomically keeps the effects of do only if it succeeds (ETCD-2). It stores the state with them
+// (ETCD-1).
+func (s *Set) atomically(k *space, w Writer, do func() error) error {
+	before := k.state
+	s.dirty = true
+	if err := do(); err != nil {
+		k.state = before
+		k.undo()
+		return err
+	}
+	if k.revision != before.revision {
+		s.revisions++
+	}
+	k.set(kindState, appendNumbers(make([]byte, 0, 64), k.fields()))
+	k.commit(w)
+	return nil
+}
+
+func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply) (err error) {
+	switch {
+	case c.Announce != nil:
+		return k.announce(c.Announce, now)
+	case c.Load != nil:
+		return k.applyLoad(c.Load, now, w)
+	case c.Drop:
+		k.reset(w)
+		return nil
+	case k.load != 0:
+		return failure(etcdpb.Failure_LOADING)
+	case c.Op != nil:
+		reply.Op, err = k.execute(c.Op)
+		k.compactIfLarge(now)
+		return err
+	case c.Compact != nil:
+		return k.compact(c.Compact.Revision, now)
+	case c.Grant != nil:
+		return k.grant(c.Grant, now, reply)
+	case c.Revoke != nil:
+		return k.revoke(c.Revoke.ID)
+	case len(c.Renew) > 0:
+		return k.renew(c.Renew, now, reply)
+	}
+	return failure(etcdpb.Failure_MALFORMED)
+}
+
+// encodeReply completes the reply to a request that has ended with err.
+func (k *space) encodeReply(reply *etcdpb.Reply, err error) ([]byte, error) {
+	if rejected, is := errors.AsType[failure](err); is {
+		reply = &etcdpb.Reply{Failure: etcdpb.Failure(rejected), Compacted: reply.Compacted}
+	} else if err != nil {
+		return nil, err
+	}
+	reply.Revision = k.revision
+	return proto.Marshal(reply)
+}
+
+// Query answers an encoded etcdpb.Query with an encoded etcdpb.Reply. Without a name it lists all
+// keyspaces. It must be called between batches. idle is set if the query asks for changes that have
+// not happened yet. An error is fatal.
+func (s *Set) Query(name, query []byte, now Now) (encoded []byte, idle bool, err error) {
+	k, _, _ := s.find(name)
+	var q etcdpb.Query
+	reply := &etcdpb.Reply{Compacted: k.firstWatchable()}
+	switch {
+	case decoding.Unmarshal(query, &q) != nil:
+		err = failure(etcdpb.Failure_MALFORMED)
+	case len(name) == 0:
+		for _, k := range s.all {
+			reply.Summaries = append(reply.Summaries, k.summary())
+		}
+	default:
+		err = k.query(&q, now, reply)
+		idle = err == nil && q.Changes.GetFrom().GetRevision() > k.revision
+	}
+	encoded, err = k.encodeReply(reply, err)
+	return encoded, idle, err
+}
+
+func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error) {
+	size := pageRecords
+	if q.PageSize != 0 {
+		size = min(size, int(q.PageSize))
+	}
+	switch {
+	case q.Summary:
+		reply.Summaries = []*etcdpb.Summary{k.summary()}
+	case q.Members:
+		reply.Members, err = k.members()
+	case k.load != 0:
+		err = failure(etcdpb.Failure_LOADING)
+	case q.Page != nil:
+		reply.Op = &etcdpb.ResponseOp{}
+		reply.Op.ResponseRange, reply.NextKey, _, err = k.page(q.Page, size)
+	case q.Txn != nil && ReadOnly(q.Txn):
+		reply.Op, err = k.execute(&etcdpb.RequestOp{RequestTxn: q.Txn})
+	case q.Txn != nil:
+		err = failure(etcdpb.Failure_MALFORMED)
+	case q.Changes != nil:
+		err = k.changes(q.Changes, size, reply)
+	case q.Lease != nil:
+		err = k.timeToLive(q.Lease, now, reply)
+	case q.Leases:
+		err = k.listLeases(reply)
+	}
+	return err
+}
+
+func (k *space) summary() *etcdpb.Summary {
+	return &etcdpb.Summary{
+		Name: k.name, Revision: k.revision, Compacted: max(k.compacted, 0), Keys: k.keys, Leases: k.leases,
+		Bytes: k.bytes, HistoryBytes: k.historyBytes, Loading: k.load != 0,
+	}
+}
+
+// Advance expires the leases that are due, and sweeps the history. budget is about how many records
+// of each of these kinds it may delete in a keyspace. An error is fatal.
+func (s *Set) Advance(now Now, budget int, w Writer) error {
+	for _, k := range s.all {
+		if k.due() > now.Lease {
+			continue
+		}
+		err := s.atomically(k, w, func() error {
+			if err := k.expire(now, budget); err != nil {
+				return err
+			}
+			k.compactIfLarge(now)
+			return k.sweep(now, budget)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.updateDue()
+	return nil
+}
+
+// time converts a lease time to the time of the keyspace.
+func (k *space) time(leaseTime time.Duration) int64 { return leaseTime.Milliseconds() - k.origin }
+
+// due returns the lease time at which the keyspace has work for Advance.
+func (k *space) due() time.Duration {
+	at := min(k.firstDeadline, k.horizonAt)
+	switch {
+	case k.load != 0:
+		return never
+	case k.sweeping():
+		return 0
+	case at == never:
+		return never
+	}
+	const last = never/int64(time.Millisecond) - 1
+	return time.Duration(min(at+k.origin, last)) * time.Millisecond
+}
+
+func (s *Set) updateDue() {
+	s.due = never
+	for _, k := range s.all {
+		s.due = min(s.due, k.due())
+	}
+}
+
+// Due returns the lease time at which Advance has work, or the highest duration if it never will.
+func (s *Set) Due() time.Duration { return s.due }
+
+// Revisions returns a number that changes whenever the revision of a keyspace does.
+func (s *Set) Revisions() uint64 { return s.revisions }
+
+// EndBatch must be called once the engine has the writes of the current batch.
+func (s *Set) EndBatch() {
+	if s.dirty {
+		s.dirty = false
+		for _, k := range s.all {
+			k.endBatch()
+		}
+	}
+}
