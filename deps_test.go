@@ -28,7 +28,7 @@ var roles = []role{
 	{"raft/... hashing/...", "pure", "kv/... tests", true, "consensus and hashing are deterministic, and can be used without the store: take what you need as an argument"},
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
 	{"kv/node/...", "pure kv/wal messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
-	{"kv/client/core/... kv/kvop", "pure messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
+	{"kv/client/core/... kv/kvop kv/keyspace kv/etcd/stream", "pure messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
 	{"decisions", "pure", "shells tests", true, "the simulation runs the decisions of production: take what you need as an argument or through kv/env, or move the code into a shell"},
 	{"kv/wal/... kv/datadir/... kv/backup/... kv/storage/memory", "*", "shells tests", true, "the simulation runs the log, the data directory and the backups of production: reach files through env.FS"},
 	{"internal/crash", "pure", "", true, "the simulation decides with it what survives a power loss, and a run must be repeatable"},
@@ -38,7 +38,7 @@ var roles = []role{
 	{"kv/client", "* grpc protobuf", "kv/storage/... tests", false, "the shell for clients, whose programs link no engine"},
 	{"kv/auth kv/grpcio/... kv/peer kv/server/...", "* grpc protobuf", "tests", false, "shells carry gRPC's events in and effects out"},
 	{"kv/service", "* protobuf", "kv/grpcio kv/redis kv/server tests", false, "what all front ends share knows none of their protocols: translate in the front end"},
-	{"kv/kvpb/...", "* protobuf", "tests", false, "only generated files import gRPC here"},
+	{"kv/kvpb/... kv/etcd/etcdpb", "* protobuf", "tests", false, "only generated files import gRPC here"},
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},
 	{"attack/driver/etcd", "* grpc google.golang.org/protobuf/...", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "this driver speaks etcd's gRPC API, and knows nothing of Holdfast"},
 	{"attack/...", "*", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "the faults for real processes work with any server"},
@@ -53,7 +53,7 @@ var sets = map[string]string{
 	"pure": "decisions raft/... hashing/... github.com/cespare/xxhash/v2 " +
 		"bytes cmp container/heap container/list encoding/binary encoding/hex errors fmt hash hash/crc32 io io/fs iter maps math " +
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
-	"decisions": "kv/feature kv/limit kv/kvop kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
+	"decisions": "kv/feature kv/limit kv/kvop kv/keyspace kv/etcd/stream kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
 	"shells":    "kv/auth kv/client kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
@@ -61,8 +61,8 @@ var sets = map[string]string{
 		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
-	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/...",
-	"messages": "google.golang.org/protobuf/proto kv/kvpb",
+	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/... kv/etcd/etcdpb",
+	"messages": "google.golang.org/protobuf/proto kv/kvpb kv/etcd/etcdpb",
 	"pebble":   "github.com/cockroachdb/pebble/...",
 	"vfs":      "github.com/cockroachdb/pebble/v2/vfs",
 }

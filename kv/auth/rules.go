@@ -17,7 +17,7 @@ var rules = buildRules(map[Permissions]string{
 		RequestBatch.requests
 		Request.id Request.kind Request.partition Request.session Request.seq Request.acked Request.ops
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
-		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end Request.scan_ttl
+		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end Request.scan_ttl Request.scan_keyspaces
 		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket Request.user
 		Request.range RangeRead.from RangeRead.to RangeRead.partitions RangeRead.limit RangeRead.reverse
 		RangeRead.keys_only RangeRead.count_only RangeRead.cut RangeRead.after RangeRead.indexes
@@ -54,7 +54,7 @@ var rules = buildRules(map[Permissions]string{
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
 		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version Op.restored_lease
-		LIST_LEASES Request.lease_after`,
+		LIST_LEASES Request.lease_after KEYSPACE_WRITE KEYSPACE_READ KEYSPACE_WAIT RESTORE_KEYSPACE`,
 	Peer: `
 		Peer.Connect PeerFrame.hello PeerFrame.payloads
 		Hello.protocol Hello.cluster Hello.from Hello.to Hello.refused Hello.address Hello.store Hello.channel Hello.founders_hash

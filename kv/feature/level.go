@@ -24,6 +24,8 @@ const (
 	// LevelDeletion deletes a range of keys atomically, lets a transaction have more writes, and
 	// deletes all keys of a lease at the moment at which it ends.
 	LevelDeletion = 8
+	// LevelKeyspaces adds the keyspaces of etcd's API. It is the same level as LevelDeletion.
+	LevelKeyspaces = 8
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelDeletion
 )

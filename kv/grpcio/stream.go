@@ -90,11 +90,11 @@ const (
 
 func classOf(req *kvpb.Request) class {
 	switch req.Kind {
-	case kvpb.RequestKind_READ:
+	case kvpb.RequestKind_READ, kvpb.RequestKind_KEYSPACE_READ:
 		return classRead
 	case kvpb.RequestKind_TABLE:
 		return classTable
-	case kvpb.RequestKind_WATCH:
+	case kvpb.RequestKind_WATCH, kvpb.RequestKind_KEYSPACE_WAIT:
 		return classWatch
 	}
 	if isReadOnly(req) {

@@ -81,6 +81,8 @@ func (m *Machine) commit() error {
 	m.sessions.endBatch()
 	m.participant.releaseValues()
 	m.expiries.endBatch()
+	m.keyspaces.EndBatch()
+	m.command.Keyspace = nil
 	clear(m.command.Ops[:cap(m.command.Ops)]) // release the entries' memory
 	return err
 }

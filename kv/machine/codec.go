@@ -32,6 +32,9 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	if c.Kind.IsTxn() {
 		dst = appendTxn(dst, c.Txn)
 	}
+	if p := c.Keyspace; p != nil {
+		dst = canon.AppendString(canon.AppendString(dst, p.Name), p.Request)
+	}
 	return dst
 }
 
@@ -143,6 +146,9 @@ func decodeCommand(c *Command, b []byte) error {
 		var err error
 		c.Txn, err = decodeTxn(&r)
 		return err
+	}
+	if n == 0 && c.Kind.spec().keyspace {
+		c.Keyspace = &KeyspacePart{Name: readBytes(&r), Request: readBytes(&r)}
 	}
 	return r.Done()
 }

@@ -18,6 +18,16 @@ const (
 	CmdKeepAlive CommandKind = 4
 )
 
+// Commands for the keyspaces of etcd's API. They have a KeyspacePart, and the value of their only
+// result is the keyspace's reply.
+const (
+	// CmdKeyspace executes a client's request.
+	CmdKeyspace CommandKind = 17
+	// CmdRestoreKeyspace executes a step of a load during the restore whose ID is Session. The
+	// load must have the same ID, and CmdEndRestore finishes it.
+	CmdRestoreKeyspace CommandKind = 18
+)
+
 // Commands that maintain the group. They use Session and Seq for their own arguments.
 const (
 	// CmdRaiseLevel raises the group's feature level to Seq. Session becomes the group's cluster
@@ -85,4 +95,6 @@ type Command struct {
 	Ops []kvop.Op
 	// Txn is set for the commands of two-phase commit.
 	Txn *TxnPart
+	// Keyspace is set for the commands of keyspaces.
+	Keyspace *KeyspacePart
 }

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,8 +16,9 @@ type commandSpec struct {
 	name string
 	// level is the feature level that introduced the command.
 	level uint64
-	// hasOps is set if the command has operations, and txn if it has a TxnPart.
-	hasOps, txn bool
+	// hasOps is set if the command has operations, txn if it has a TxnPart, and keyspace if it has
+	// a KeyspacePart.
+	hasOps, txn, keyspace bool
 	// duringRestore is set if the command is executed while a restore is in progress. Other
 	// commands get StatusRestoring.
 	duringRestore bool
@@ -76,12 +78,14 @@ var commandTable = [...]commandSpec{
 	},
 	CmdEndRestore: {
 		name: "end restore", level: feature.LevelRestore, duringRestore: true, check: checkRestoreID,
-		run: func(s *state, c *Command, res *Result) error { s.restorer.end(c, res); return nil },
+		run: func(s *state, c *Command, res *Result) error { return s.restorer.end(c, res) },
 	},
 	CmdAdvanceLeaseTime: {
 		name: "advance lease time", level: feature.LevelLeases, duringRestore: true, ignoresLogTime: true,
 		needsNewBatch: func(*state) bool { return true },
-		run:           func(s *state, c *Command, res *Result) error { return s.expiries.advance(c, res) },
+		run: func(s *state, c *Command, res *Result) error {
+			return cmp.Or(s.expiries.advance(c, res), s.keyspaces.advance(c))
+		},
 	},
 	CmdPrepare: {
 		name: "prepare", level: feature.LevelTxn, hasOps: true, txn: true, check: checkPrepare,
@@ -110,6 +114,26 @@ var commandTable = [...]commandSpec{
 	CmdRaiseVersions: {
 		name: "raise versions", level: feature.LevelBounds, check: checkVersionFloor,
 		run: func(s *state, c *Command, res *Result) error { s.restorer.raise(c.Seq, res); return nil },
+	},
+	CmdKeyspace: {
+		name: "keyspace", level: feature.LevelKeyspaces, keyspace: true,
+		check: func(c *Command) error { return cmp.Or(checkSequenceNumber(c), c.Keyspace.Check()) },
+		run: func(s *state, c *Command, res *Result) error {
+			if c.Session == 0 {
+				return s.keyspaces.execute(c, res)
+			}
+			return s.sessions.runOnce(c, res, s.keyspaces)
+		},
+	},
+	CmdRestoreKeyspace: {
+		name: "restore keyspace", level: feature.LevelKeyspaces, keyspace: true, duringRestore: true,
+		check: func(c *Command) error { return cmp.Or(checkRestoreID(c), c.Keyspace.Check()) },
+		run: func(s *state, c *Command, res *Result) error {
+			if !s.restorer.inProgress(c, res) {
+				return nil
+			}
+			return s.keyspaces.execute(c, res)
+		},
 	},
 }
 

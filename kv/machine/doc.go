@@ -35,6 +35,7 @@
 //	participant   prepared transactions and their key locks
 //	coordinator   the records of commit decisions
 //	restorer      restores from backups, and version bases
+//	keyspaceTable the keyspaces of etcd's API, which package keyspace describes
 //
 // # Commands
 //

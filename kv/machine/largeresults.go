@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/limit"
 
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
@@ -36,6 +37,9 @@ func (t *sessionTable) mustAcknowledge(s *session, at int, c *Command) bool {
 // condition or a participant. Unconditional writes and lease renewals ask for none, so large
 // results never delay them.
 func (c *Command) returnsValues() bool {
+	if c.Keyspace != nil {
+		return !keyspace.IsRenewal(c.Keyspace.Request)
+	}
 	if c.Txn != nil && valueBytes(c.Txn.Results) > maxInlineResult {
 		return true
 	}

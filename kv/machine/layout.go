@@ -25,6 +25,7 @@ const (
 	kindAttachment byte = 0x08 // an expiry, by trigger and key
 	kindExpiry     byte = 0x09 // the newest expiry of a key, by key
 	kindData       byte = 0x10 // the version and value of a user's key
+	kindKeyspace   byte = 0x20 // the records of package keyspace
 	imageEnd       byte = 0x40
 
 	// These records belong to the replica, and are outside both images.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
@@ -49,7 +50,7 @@ func (t *leaseTable) sweepBudget(c *Command) int {
 // NextExpiry returns the lease time at which the next lease or TTL expires, or the highest duration
 // if there is none. After a sweep that used up its budget, it may be earlier.
 func (m *Machine) NextExpiry() time.Duration {
-	return time.Duration(min(m.expiries.nextDeadline, m.leases.queue.first()))
+	return min(time.Duration(min(m.expiries.nextDeadline, m.leases.queue.first())), m.keyspaces.Due())
 }
 
 // MeasureNextExpiry is like NextExpiry, but reads all leases and the engine instead of relying on
@@ -59,15 +60,18 @@ func (m *Machine) MeasureNextExpiry() (time.Duration, error) {
 	for _, l := range m.leases.byID {
 		next = min(next, l.deadline)
 	}
-	return time.Duration(next), err
+	return min(time.Duration(next), m.keyspaces.Due()), err
 }
 
 // KeepsLeases reports whether an encoded command only renews a lease or advances the lease time.
 // Such commands are small, and their delay does more harm than that of other writes.
 func KeepsLeases(command []byte) bool {
-	if KindOf(command) != CmdApply {
-		return KindOf(command) == CmdAdvanceLeaseTime
+	if kind := KindOf(command); kind != CmdApply && kind != CmdKeyspace {
+		return kind == CmdAdvanceLeaseTime
 	}
 	c, err := DecodeCommand(command)
+	if err == nil && c.Keyspace != nil {
+		return keyspace.IsRenewal(c.Keyspace.Request)
+	}
 	return err == nil && len(c.Ops) == 1 && c.Ops[0].Kind == kvop.RenewLease && c.Ops[0].Cond == kvop.CondNone
 }

@@ -42,3 +42,21 @@ func (m *Machine) RaiseVersions(floor uint64) error {
 	}
 	return nil
 }
+
+// RaiseRevisions gives the keyspaces the revisions of a new cluster (ETCD-7). now is the time in
+// microseconds since 1970. Below LevelKeyspaces it does nothing.
+func (m *Machine) RaiseRevisions(now uint64) error {
+	if m.failed != nil || m.Level() < feature.LevelKeyspaces {
+		return m.failed
+	}
+	m.store.begin()
+	err := m.keyspaces.raise(now, 0)
+	if err == nil {
+		err = m.store.applyBatch()
+	}
+	m.keyspaces.EndBatch()
+	if err != nil {
+		return m.fail(fmt.Errorf("raise the revisions of keyspaces: %w", err))
+	}
+	return nil
+}

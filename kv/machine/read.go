@@ -68,7 +68,7 @@ func (m *Machine) SeqUnused(session, seq uint64) bool {
 
 // Leases reports whether the leader has to advance the lease time.
 func (m *Machine) Leases() LeaseState {
-	return LeaseState{Any: m.expiries.any(), Overdue: m.leases.overdue}
+	return LeaseState{Any: m.expiries.any() || m.keyspaces.any(), Overdue: m.leases.overdue || m.keyspaces.overdue()}
 }
 
 // LeaseTime returns the lease time (MACH-15).

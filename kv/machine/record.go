@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -61,6 +62,8 @@ func (r *record) check(index uint64, versions *versionState) error {
 		return r.checkExpiry(versions.at(index))
 	case kindData:
 		return r.checkData(versions.at(index))
+	case kindKeyspace:
+		return keyspace.CheckRecord(r.rest, r.value)
 	}
 	return fmt.Errorf("a key has the unknown kind %#02x", r.kind)
 }

@@ -15,9 +15,10 @@ var ErrRestoring = errors.New("the cluster is being restored from a backup")
 // (kindVersions). All commands of a restore are idempotent, and change nothing if they arrive after
 // the restore has ended (MACH-14).
 type restorer struct {
-	store    *store
-	versions *versionState
-	expiries *expiryTable
+	store     *store
+	versions  *versionState
+	expiries  *expiryTable
+	keyspaces *keyspaceTable
 
 	// These components are only read: to check that no transaction is unfinished, and to find the
 	// oldest entry whose version base is still needed.
@@ -50,9 +51,10 @@ func (r *restorer) begin(c *Command, res *Result) error {
 	return nil
 }
 
-// isEmpty reports whether the group has no keys, and no unfinished transaction that may write one.
+// isEmpty reports whether the group has no keys, no unfinished transaction that may write one, and
+// no keyspace with keys or leases.
 func (r *restorer) isEmpty() (bool, error) {
-	if len(r.participant.byIndex) > 0 || len(r.coordinator.decisions) > 0 {
+	if len(r.participant.byIndex) > 0 || len(r.coordinator.decisions) > 0 || !r.keyspaces.Vacant() {
 		return false, nil
 	}
 	return r.store.isEmpty()
@@ -109,18 +111,22 @@ func (r *restorer) writeKey(op *kvop.Op) error {
 }
 
 // end executes CmdEndRestore. The restore may have begun long ago, so it raises the versions again.
-func (r *restorer) end(c *Command, res *Result) {
+func (r *restorer) end(c *Command, res *Result) error {
 	if !r.inProgress(c, res) {
-		return
+		return nil
 	}
 	if r.store.atLeast(feature.LevelBounds) {
 		r.raise(min(c.Seq, MaxRestoreBase), res)
 		if res.Status != StatusOK {
-			return
+			return nil
 		}
 	}
 	r.versions.restoreEnded = true
 	r.save()
+	if !r.store.atLeast(feature.LevelKeyspaces) {
+		return nil
+	}
+	return r.keyspaces.raise(min(c.Seq, MaxRestoreBase), c.Session)
 }
 
 // raise executes CmdRaiseVersions. It gives the current entry a version of at least floor, so that

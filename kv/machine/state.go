@@ -19,6 +19,7 @@ type state struct {
 	participant *participant
 	coordinator *coordinator
 	restorer    *restorer
+	keyspaces   *keyspaceTable
 }
 
 // loadState connects the components, and loads everything but the user's keys from an image.
@@ -41,9 +42,10 @@ func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 	}
 	s.participant = newParticipant(store, limits, versions, locks, s.executor)
 	s.coordinator = newCoordinator(store, s.sessions, s.executor)
+	s.keyspaces = &keyspaceTable{store: store, leases: s.leases}
 	s.restorer = &restorer{
-		store: store, versions: versions, expiries: s.expiries,
+		store: store, versions: versions, expiries: s.expiries, keyspaces: s.keyspaces,
 		sessions: s.sessions, participant: s.participant, coordinator: s.coordinator,
 	}
-	return s, errors.Join(s.sessions.load(), s.leases.load(), s.expiries.load(), s.participant.load(), s.coordinator.load())
+	return s, errors.Join(s.sessions.load(), s.leases.load(), s.expiries.load(), s.participant.load(), s.coordinator.load(), s.keyspaces.load())
 }

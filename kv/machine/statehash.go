@@ -30,6 +30,7 @@ const (
 	hashDecision
 	hashAborted
 	hashTTL
+	hashKeyspace
 )
 
 // begin starts on the entry with the given index and term. hash is the state hash before the entry.

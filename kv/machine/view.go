@@ -15,6 +15,7 @@ type View struct {
 	index, newest, level uint64
 	leaseTime            int64
 	anyExpiry            bool
+	keyspaces            []string
 }
 
 // View returns a view of the keys at the applied index. It must be called on the machine's lane.
@@ -33,7 +34,7 @@ func (m *Machine) View() (*View, error) {
 	return &View{
 		keys: m.store.keys, snapshot: s,
 		index: m.store.meta.index, newest: m.Newest(), level: m.Level(),
-		leaseTime: m.leases.clock, anyExpiry: m.expiries.any(),
+		leaseTime: m.leases.clock, anyExpiry: m.expiries.any(), keyspaces: m.keyspaces.Names(),
 	}, nil
 }
 

@@ -27,6 +27,7 @@ type machineState struct {
 	txns      machine.TxnState
 	// leaseTime is the lease time, and nextExpiry the lease time at which something expires next.
 	leaseTime, nextExpiry time.Duration
+	keyspaceRevisions     uint64
 }
 
 func stateOf(m *machine.Machine) machineState {
@@ -36,7 +37,7 @@ func stateOf(m *machine.Machine) machineState {
 		level: m.Level(), cluster: m.ClusterID(), logTime: m.LogTime(),
 		bases: m.VersionBases(), restoreBase: m.VersionBases().RestoreBase(),
 		restoring: m.Restoring(), restoreID: m.RestoreID(), leases: m.Leases(), txns: m.Txns(),
-		leaseTime: m.LeaseTime(), nextExpiry: m.NextExpiry(),
+		leaseTime: m.LeaseTime(), nextExpiry: m.NextExpiry(), keyspaceRevisions: m.KeyspaceRevisions(),
 	}
 }
 
@@ -62,6 +63,9 @@ func (r *Replica) Unwritten() (unwritten, settled bool) {
 
 // Txns returns the partition's unfinished transactions as of the applied index.
 func (r *Replica) Txns() *machine.TxnState { return &r.txns }
+
+// KeyspaceRevisions returns a number that changes whenever the revision of a keyspace does.
+func (r *Replica) KeyspaceRevisions() uint64 { return r.keyspaceRevisions }
 
 // Settled reports whether this replica is the leader and has applied an entry of its term. Its
 // state then contains everything that earlier leaders committed.

@@ -75,7 +75,8 @@ func ReadOnly(kind kvpb.RequestKind) bool {
 	switch kind {
 	case kvpb.RequestKind_READ, kvpb.RequestKind_TABLE, kvpb.RequestKind_WATCH,
 		kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN, kvpb.RequestKind_LIST_LEASES,
-		kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK:
+		kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK,
+		kvpb.RequestKind_KEYSPACE_READ, kvpb.RequestKind_KEYSPACE_WAIT:
 		return true
 	}
 	return false

@@ -83,7 +83,7 @@ func (c *Core) send(now env.Instant, o *op, ep int) {
 	o.cur = attempt{id: c.ops.newID(o.slot), ep: ep, sent: now, session: o.session}
 	e := &c.endpoints.all[ep]
 	e.lastUsed = now
-	if e.waitingSince == 0 && o.spec.Kind != Watch {
+	if e.waitingSince == 0 && o.spec.Kind != Watch && o.spec.keyspaceWait() == 0 {
 		e.waitingSince = now
 	}
 	o.attempts++

@@ -119,6 +119,8 @@ func (s *endpointSet) suspect(now env.Instant, o *op) bool {
 	since := e.waitingSince
 	if o.spec.Kind == Watch { // no response is due before the watch's wait is over
 		since = max(e.lastResponse, o.cur.sent.Add(o.spec.Watch.Wait))
+	} else if wait := o.spec.keyspaceWait(); wait > 0 {
+		since = max(e.lastResponse, o.cur.sent.Add(wait))
 	}
 	if since == 0 || now.Sub(since) < s.cfg.AttemptTimeout {
 		return false // the node is alive; only this request or its response is slow or lost

@@ -71,6 +71,11 @@ const (
 	// leases and locks. Result.Count is the number of deleted keys. If the range is too large,
 	// Result.ConditionFailed is set and Result.Message explains why. It requires feature level 8.
 	DeleteRange
+	// KeyspaceWrite and KeyspaceRead are how nodes serve etcd's API, and are not meant for
+	// applications. Key is the name of a keyspace, Value an encoded Command or Query of package
+	// etcdpb, and Result.Value the encoded Reply. A query for changes waits up to TTL for the first.
+	KeyspaceWrite
+	KeyspaceRead
 )
 
 // Erase is an alias of Delete.
@@ -109,6 +114,8 @@ var kinds = [...]kindTraits{
 	List:           {name: "list"},
 	RequireRange:   {name: "range check", op: kvop.CheckRange},
 	DeleteRange:    {name: "range delete"},
+	KeyspaceWrite:  {name: "keyspace write"},
+	KeyspaceRead:   {name: "keyspace read"},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.

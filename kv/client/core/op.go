@@ -120,7 +120,7 @@ type Op struct {
 // isRead reports whether the operation is served as a read, without a log entry.
 func (o *Op) isRead() bool {
 	switch o.Kind {
-	case Get, MultiGet, Scan, List, Watch:
+	case Get, MultiGet, Scan, List, Watch, KeyspaceRead:
 		return true
 	case Batch:
 		for i := range o.Items {

@@ -49,6 +49,8 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		r.Kind, r.WatchKeys, r.ScanPrefix = kvpb.RequestKind_WATCH, w.Keys, w.Prefix
 		r.WatchAfter, r.WatchWaitMs, r.WatchCredit = w.After, uint32(w.Wait/time.Millisecond), uint32(w.Credit)
 		return r
+	case o.spec.Kind.isKeyspace():
+		return o.fillKeyspace(m)
 	case o.read && !o.txn:
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_READ, o.spec.Stale, o.spec.Follower
 	default:

@@ -30,7 +30,7 @@ func (p *retryPolicy) attemptTimeout(o *op, endpoints int) time.Duration {
 	if o.spec.Kind == Watch {
 		timeout += o.spec.Watch.Wait
 	}
-	return timeout
+	return timeout + o.spec.keyspaceWait()
 }
 
 // backoff returns the delay before the operation's next attempt.

@@ -50,6 +50,8 @@ func (v *validator) check(o *Op) string {
 		return v.checkRangeDelete(o)
 	case Watch:
 		return v.checkWatch(o)
+	case KeyspaceWrite, KeyspaceRead:
+		return v.checkKeyspace(o)
 	}
 	return v.checkItem(o.Kind, o.Key, o.Value, o.ExpectVersion, o.ExpectValue)
 }

@@ -48,7 +48,7 @@ const requestCost, opCost = 1 << 10, 128
 
 // admit reports whether a write may start now. Otherwise the caller must pass it to delay.
 func (b *backlog) admit(q *request) bool {
-	if len(q.req.Ops) == 0 || kvop.IsRenewal(q.req) {
+	if len(q.req.Ops) == 0 || kvop.IsRenewal(q.req) || renewsKeyspaceLeases(q.req) {
 		return true
 	}
 	queue := b.queues[q.replica.Group()]

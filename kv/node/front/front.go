@@ -86,11 +86,12 @@ type backend struct {
 // Front serves the requests of clients.
 type Front struct {
 	backend
-	large        largeWrites
-	writes, txns backlog
-	snapshots    snapshots
-	ranges       rangeReads
-	watches      watches
+	large         largeWrites
+	writes, txns  backlog
+	snapshots     snapshots
+	ranges        rangeReads
+	watches       watches
+	keyspaceWaits keyspaceWaits
 	// Transactions is a component of the node in its own right, since it exchanges messages with
 	// other nodes.
 	Transactions *Transactions
@@ -135,15 +136,18 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	kind.handle(f, q)
 }
 
-// BeforeGroups grants reservations, proposes the delayed and large writes whose turn has come, and
-// begins the cuts of range reads. It always returns env.Never, because the next deadline depends on
-// what the groups do in this turn.
+// BeforeGroups grants reservations, proposes the delayed and large writes whose turn has come,
+// begins the cuts of range reads, and repeats the reads of keyspaces that have changed. It always
+// returns env.Never, because the next deadline depends on what the groups do in this turn.
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 	f.reservations.Turn(now)
 	f.large.admit(now)
 	f.writes.turn()
 	f.txns.turn()
 	f.ranges.beginCuts()
+	if len(f.keyspaceWaits.reads) > 0 {
+		f.keyspaceWaits.retry(now)
+	}
 	return env.Never
 }
 
@@ -151,8 +155,11 @@ func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 // another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
 	due := min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
-	if f.writes.due() || f.txns.due() {
+	switch {
+	case f.writes.due() || f.txns.due():
 		return now
+	case len(f.keyspaceWaits.reads) > 0:
+		return min(due, f.keyspaceWaits.due(now))
 	}
 	return due
 }
@@ -165,6 +172,7 @@ func (f *Front) Stop() {
 	f.txns.stop()
 	f.snapshots.stop()
 	f.ranges.stop()
+	f.keyspaceWaits.stop()
 }
 
 // Usage counts the resources that a Front holds on behalf of clients.

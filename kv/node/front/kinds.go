@@ -51,6 +51,11 @@ var requestKinds = [...]requestKind{
 		validate:        checkTxn, handle: (*Front).transact, command: applyCommand, requires: opsRequire,
 	},
 
+	kvpb.RequestKind_KEYSPACE_READ:    {validate: checkKeyspace, handle: (*Front).readKeyspace},
+	kvpb.RequestKind_KEYSPACE_WAIT:    {validate: checkKeyspace, handle: (*Front).awaitKeyspace},
+	kvpb.RequestKind_KEYSPACE_WRITE:   {validate: checkKeyspace, handle: (*Front).write, command: keyspaceCommand, requires: keyspaceRequires},
+	kvpb.RequestKind_RESTORE_KEYSPACE: {validate: checkKeyspace, handle: (*Front).write, command: restoreKeyspaceCommand, requires: keyspaceRequires},
+
 	kvpb.RequestKind_OPEN_SESSION:  {handle: (*Front).write, command: sessionCommand(machine.CmdOpenSession)},
 	kvpb.RequestKind_CLOSE_SESSION: {validate: checkSession, handle: (*Front).write, command: sessionCommand(machine.CmdCloseSession)},
 	kvpb.RequestKind_KEEP_ALIVE:    {validate: checkSession, handle: (*Front).write, command: sessionCommand(machine.CmdKeepAlive)},

@@ -95,7 +95,7 @@ func (t *takeRequest) ReadDone(uint64) {
 		return
 	}
 	t.snapshots.add(&snapshotView{snapshot: t.req.Snapshot, partition: t.replica.Group(), view: t.view, lastUsed: t.Host.Now()})
-	t.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: t.view.Index(), Newest: t.view.Newest(), HasTtls: true})
+	t.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: t.view.Index(), Newest: t.view.Newest(), HasTtls: true, HasKeyspaces: t.view.HasKeyspaces()})
 }
 
 // ReadDropped implements replica.Reader.
@@ -163,7 +163,11 @@ type scanJob struct {
 // Run implements env.Job.
 func (j *scanJob) Run() {
 	q, req := j.request, j.request.req
-	q.pairs, q.more, q.err = j.view.view.Scan(&machine.Page{
+	scan := j.view.view.Scan
+	if req.ScanKeyspaces {
+		scan = j.view.view.ScanKeyspaces
+	}
+	q.pairs, q.more, q.err = scan(&machine.Page{
 		Prefix: req.ScanPrefix, From: req.ScanAfter, Backward: req.ScanBackward, Since: req.ScanSince, Limit: q.pageLimit(),
 		Bytes: q.cfg.Requests.PageBytes, TTLs: req.ScanTtl,
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -24,6 +25,9 @@ func checkSession(req *kvpb.Request, _ *machine.Limits) error {
 }
 
 func checkScan(req *kvpb.Request, limits *machine.Limits) error {
+	if req.Kind == kvpb.RequestKind_SNAPSHOT_SCAN && req.ScanKeyspaces && len(req.ScanAfter) <= keyspace.MaxExportedKey {
+		return nil
+	}
 	if len(req.ScanPrefix) > limits.MaxKey || len(req.ScanAfter) > limits.MaxKey {
 		return fmt.Errorf("the prefix and the start key of a scan must be at most %d bytes long", limits.MaxKey)
 	}

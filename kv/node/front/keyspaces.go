@@ -1,0 +1,162 @@
+package front
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+const (
+	// maxKeyspaceWait bounds how long a KEYSPACE_WAIT waits.
+	maxKeyspaceWait = 10 * time.Second
+	// maxKeyspaceWaits bounds those that wait on a node. Each node that has watchers sends one for
+	// each keyspace.
+	maxKeyspaceWaits = 4096
+)
+
+var keyspaceRequirement = requirement{feature.LevelKeyspaces, "etcd's API"}
+
+func keyspaceRequires(*kvpb.Request) requirement { return keyspaceRequirement }
+
+// keyspacePartOf returns the arguments of a request, which are empty if it has no operation.
+func keyspacePartOf(req *kvpb.Request) *machine.KeyspacePart {
+	if len(req.Ops) == 0 {
+		return &machine.KeyspacePart{}
+	}
+	return &machine.KeyspacePart{Name: req.Ops[0].GetKey(), Request: req.Ops[0].GetValue()}
+}
+
+func checkKeyspace(req *kvpb.Request, limits *machine.Limits) error {
+	switch {
+	case req.Kind == kvpb.RequestKind_KEYSPACE_READ && len(req.Ops) == 0:
+		return nil
+	case len(req.Ops) != 1 || req.Ops[0].GetKind() != kvpb.OpKind_OP_UNSPECIFIED:
+		return errors.New("a request to a keyspace must have one operation, without a kind")
+	case req.Kind == kvpb.RequestKind_RESTORE_KEYSPACE && req.Restore == 0:
+		return checkRestore(req, limits)
+	case (req.Session == 0) != (req.Seq == 0):
+		return errors.New("a request to a keyspace needs both a session and a sequence number, or neither")
+	}
+	return keyspacePartOf(req).Check()
+}
+
+func keyspaceCommand(req *kvpb.Request) machine.Command {
+	return machine.Command{Kind: machine.CmdKeyspace, Session: req.Session, Seq: req.Seq, Acked: req.Acked, Keyspace: keyspacePartOf(req)}
+}
+
+func restoreKeyspaceCommand(req *kvpb.Request) machine.Command {
+	return machine.Command{Kind: machine.CmdRestoreKeyspace, Session: req.Restore, Keyspace: keyspacePartOf(req)}
+}
+
+// renewsKeyspaceLeases reports whether a valid request renews leases of a keyspace.
+func renewsKeyspaceLeases(req *kvpb.Request) bool {
+	return req.Kind == kvpb.RequestKind_KEYSPACE_WRITE && keyspace.IsRenewal(req.Ops[0].Value)
+}
+
+// readKeyspace handles KEYSPACE_READ.
+func (f *Front) readKeyspace(q *request) { f.LeaderRead(q.replica, &keyspaceRead{request: q}) }
+
+// awaitKeyspace handles KEYSPACE_WAIT. Applied changes are committed, so they are returned without
+// a leadership check. Only the response that there are none needs one, which keeps a deposed leader
+// from holding on to its watchers.
+func (f *Front) awaitKeyspace(q *request) {
+	if !leads(q.replica) {
+		q.rejectNotLeader()
+		return
+	}
+	wait := min(time.Duration(q.req.WatchWaitMs)*time.Millisecond, maxKeyspaceWait)
+	q.use().ReadStale(&keyspaceRead{request: q, waits: &f.keyspaceWaits, until: f.Host.Now().Add(wait)})
+}
+
+// keyspaceRead answers a query.
+type keyspaceRead struct {
+	*request
+	// waits is set as long as the read may wait for changes, which is at most until until.
+	waits *keyspaceWaits
+	until env.Instant
+
+	// These fields belong to the apply job until ReadDone. seen is the machine's count of revisions.
+	answer []byte
+	idle   bool
+	seen   uint64
+}
+
+// Read implements replica.Reader. It runs off the event loop.
+func (r *keyspaceRead) Read(m *machine.Machine) (size int) {
+	r.levelTooLow, r.seen = 0, m.KeyspaceRevisions()
+	if m.Level() < keyspaceRequirement.level {
+		r.levelTooLow = uint32(m.Level())
+		return 0
+	}
+	part := keyspacePartOf(r.req)
+	r.answer, r.idle, r.err = m.QueryKeyspace(part.Name, part.Request)
+	return len(r.answer)
+}
+
+// ReadDone implements replica.Reader.
+func (r *keyspaceRead) ReadDone(index uint64) {
+	switch {
+	case r.readFailed():
+	case r.levelTooLow != 0:
+		r.rejectLevel(keyspaceRequirement, uint64(r.levelTooLow))
+	case !r.idle || r.waits == nil:
+		r.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: index, Results: []*kvpb.OpResult{{Value: r.answer}}})
+	case len(r.waits.reads) >= maxKeyspaceWaits:
+		r.reject(kvpb.Code_OVERLOADED, fmt.Sprintf("node %d has too many requests that wait for keyspaces: try again", r.cfg.ID))
+	default:
+		r.waits.reads = append(r.waits.reads, r)
+	}
+}
+
+// keyspaceWaits holds the reads that wait for changes.
+type keyspaceWaits struct{ reads []*keyspaceRead }
+
+// ready reports whether the read must be repeated, or rejected.
+func (r *keyspaceRead) ready(now env.Instant) bool {
+	return r.until <= now || !leads(r.replica) || r.replica.KeyspaceRevisions() != r.seen
+}
+
+// retry repeats the reads that are ready.
+func (w *keyspaceWaits) retry(now env.Instant) {
+	w.reads = slices.DeleteFunc(w.reads, func(r *keyspaceRead) bool {
+		switch {
+		case !r.ready(now):
+			return false
+		case !leads(r.replica):
+			r.rejectNotLeader()
+		case r.until <= now:
+			r.waits = nil
+			r.use().Read(r)
+		default:
+			r.use().ReadStale(r)
+		}
+		return true
+	})
+}
+
+// due returns when retry has work to do, unless a keyspace changes earlier.
+func (w *keyspaceWaits) due(now env.Instant) env.Instant {
+	next := env.Never
+	for _, r := range w.reads {
+		if r.ready(now) {
+			return now
+		}
+		next = min(next, r.until)
+	}
+	return next
+}
+
+func (w *keyspaceWaits) stop() {
+	for _, r := range w.reads {
+		r.ReadDropped(replica.Stopped)
+	}
+	w.reads = nil
+}
