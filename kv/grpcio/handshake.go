@@ -24,6 +24,8 @@ type clientInfo struct {
 	trusted bool
 	// plaintext is set if the connection does not use TLS.
 	plaintext bool
+	// listener is PortClient.Listener.
+	listener int
 }
 
 // AuthType implements credentials.AuthInfo.
@@ -56,6 +58,8 @@ func (c *clientInfo) authorizeNode(node uint64) error {
 type handshaker struct {
 	// secure is nil if the node is insecure.
 	secure *dial.Secure
+	// protocols are offered in a TLS handshake. nil stands for gRPC alone.
+	protocols []string
 }
 
 // ServerHandshake implements credentials.TransportCredentials. gRPC bounds its duration.
@@ -77,7 +81,7 @@ func (h *handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthIn
 		_, _ = io.WriteString(raw, "this node does not use TLS\n")
 		return nil, nil, errors.New("the client uses TLS, but this node was started without --tls-dir")
 	}
-	conn, certificate, err := h.secure.Credentials.ServerHandshake(conn)
+	conn, certificate, err := h.secure.Credentials.ServerHandshakeFor(h.protocols, conn)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,6 +27,15 @@ type Client struct {
 // ServerHandshake performs the TLS handshake of an accepted connection (SEC-2). The deadline of raw
 // bounds its duration. It does not close raw if it fails.
 func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
+	return c.ServerHandshakeFor(nil, raw)
+}
+
+// ServerHandshakeFor is like ServerHandshake, for a port that serves the given application
+// protocols, in the order of its preference. nil stands for gRPC alone.
+func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Conn, Client, error) {
+	if offered == nil {
+		offered = protocols
+	}
 	c.handshakeSlots <- struct{}{}
 	defer func() { <-c.handshakeSlots }()
 	if c.loaded.Load().check(time.Now()) != nil {
@@ -34,7 +43,7 @@ func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
 	}
 	l := c.loaded.Load()
 	conn := tls.Server(&handshakeConn{Conn: raw, handshakeSlots: c.handshakeSlots}, &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{l.certificate},
+		MinVersion: tls.VersionTLS13, NextProtos: offered, Certificates: []tls.Certificate{l.certificate},
 		// The certificate is verified afterwards, because a client that is rejected during the
 		// handshake only sees a broken connection.
 		ClientAuth: tls.RequestClientCert,
