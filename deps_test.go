@@ -36,8 +36,8 @@ var roles = []role{
 	{"kv/storage/...", "* pebble", "tests", false, "the engine can be replaced, and its traps are handled here alone"},
 	{"kv/osio/...", "* vfs", "tests", false, "the shell for files, clocks and threads"},
 	{"kv/client", "* grpc protobuf", "kv/storage/... tests", false, "the shell for clients, whose programs link no engine"},
-	{"kv/auth kv/grpcio/... kv/peer kv/server/...", "* grpc protobuf", "tests", false, "shells carry gRPC's events in and effects out"},
-	{"kv/service", "* protobuf", "kv/grpcio kv/redis kv/server tests", false, "what all front ends share knows none of their protocols: translate in the front end"},
+	{"kv/auth kv/etcd kv/grpcio/... kv/peer kv/server/...", "* grpc protobuf", "tests", false, "shells carry gRPC's events in and effects out"},
+	{"kv/service", "* protobuf", "kv/etcd kv/grpcio kv/redis kv/server tests", false, "what all front ends share knows none of their protocols: translate in the front end"},
 	{"kv/kvpb/... kv/etcd/etcdpb", "* protobuf", "tests", false, "only generated files import gRPC here"},
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},
 	{"attack/driver/etcd", "* grpc google.golang.org/protobuf/...", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "this driver speaks etcd's gRPC API, and knows nothing of Holdfast"},
@@ -54,7 +54,7 @@ var sets = map[string]string{
 		"bytes cmp container/heap container/list encoding/binary encoding/hex errors fmt hash hash/crc32 io io/fs iter maps math " +
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
 	"decisions": "kv/feature kv/limit kv/kvop kv/keyspace kv/etcd/stream kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
-	"shells":    "kv/auth kv/client kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
+	"shells":    "kv/auth kv/client kv/etcd kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
 	"harness": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -41,6 +42,21 @@ func (p *Permit) CheckRange(r kvop.Range, required Permissions) error {
 		return p.denial(missing, r.String(), prefix)
 	}
 	return nil
+}
+
+// CheckAnyKey checks that the principal has one of the permissions for at least one key with a
+// prefix.
+func (p *Permit) CheckAnyKey(prefix []byte, of Permissions) error {
+	has := p.grants.On(prefix)
+	for _, g := range p.grants {
+		if strings.HasPrefix(g.Prefix, string(prefix)) {
+			has |= g.Permissions
+		}
+	}
+	if Permissions(has)&of != 0 {
+		return nil
+	}
+	return p.checkGrants("any key that begins with ", prefix, of)
 }
 
 // CheckWatch checks that the principal may watch the keys or, if there are none, the prefix.

@@ -61,6 +61,10 @@ type Config struct {
 	// default of kv/redis.
 	RedisAddress string
 	RedisTimeout time.Duration
+	// Etcd are the keyspaces that are served to etcd's clients. EtcdProgressInterval is the interval
+	// of the progress notifications of their watches; 0 means the default of kv/etcd.
+	Etcd                 []Keyspace
+	EtcdProgressInterval time.Duration
 	// MetricsAddress is where HTTP serves /metrics and /debug/pprof; "" means nowhere.
 	MetricsAddress string
 
@@ -301,8 +305,9 @@ const (
 // fails.
 type files struct {
 	// engine is the number of tables that the engine keeps open, clients the maximum number of
-	// connections that are not from other nodes. redis is the maximum number of Redis connections.
-	engine, clients, redis int
+	// connections that are not from other nodes. redis is the maximum number of Redis connections,
+	// and etcd that of the connections to all keyspaces.
+	engine, clients, redis, etcd int
 }
 
 // shareFiles divides limit descriptors; 0 means that the limit is unknown. A quarter of what is
@@ -326,6 +331,10 @@ func (c *Config) files() files {
 	if c.RedisAddress != "" {
 		f.redis = min(f.clients/redisShare, maxRedis)
 		f.clients -= f.redis
+	}
+	if len(c.Etcd) > 0 {
+		f.etcd = f.clients / 2
+		f.clients -= f.etcd
 	}
 	return f
 }

@@ -16,21 +16,25 @@ func CheckRedisAddress(address string, requiresTLS, insecure bool) error {
 	if address == "" {
 		return nil
 	}
+	return checkClientAddress("Redis", address, requiresTLS, insecure)
+}
+
+func checkClientAddress(protocol, address string, requiresTLS, insecure bool) error {
 	at, err := net.ResolveTCPAddr("tcp", address)
 	switch {
 	case err != nil:
-		return fmt.Errorf("the address %q for Redis clients is invalid: %w", address, err)
+		return fmt.Errorf("the address %q for %s clients is invalid: %w", address, protocol, err)
 	case requiresTLS || insecure || at.IP.IsLoopback():
 		return nil
 	}
-	return fmt.Errorf("other machines could reach %s, and every Redis client can read, write and delete everything", address)
+	return fmt.Errorf("other machines could reach %s, and every %s client can read, write and delete everything", address, protocol)
 }
 
 func (s *Server) listenForRedis() (err error) {
 	if s.cfg.RedisAddress == "" {
 		return nil
 	}
-	if err := CheckRedisAddress(s.cfg.RedisAddress, s.secure != nil && !s.secure.Optional, s.cfg.Insecure); err != nil {
+	if err := CheckRedisAddress(s.cfg.RedisAddress, s.requiresTLS(), s.cfg.Insecure); err != nil {
 		return err
 	}
 	s.redisListener, err = s.cfg.listen(s.cfg.RedisAddress)

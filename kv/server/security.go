@@ -60,10 +60,13 @@ func (s *Server) checkSecureMode() error {
 	return nil
 }
 
+// requiresTLS reports whether the node only accepts clients with TLS.
+func (s *Server) requiresTLS() bool { return s.secure != nil && !s.secure.Optional }
+
 // exposed reports whether clients on other machines may do everything without authenticating,
 // although the operator has not confirmed that with --insecure.
 func (s *Server) exposed() bool {
-	if s.secure != nil && !s.secure.Optional || s.cfg.Insecure {
+	if s.requiresTLS() || s.cfg.Insecure {
 		return false
 	}
 	tcp, ok := s.listener.Addr().(*net.TCPAddr)

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -52,8 +53,11 @@ type Server struct {
 	// redis is nil unless Redis clients are served.
 	redisListener net.Listener
 	redis         *redis.Server
-	probes        probes
-	registry      *prometheus.Registry
+	// etcd is nil unless there are keyspaces.
+	keyspaces []etcd.Keyspace
+	etcd      *etcd.Server
+	probes    probes
+	registry  *prometheus.Registry
 
 	dir      *datadir.Dir
 	wal      *wal.Log
@@ -132,6 +136,9 @@ func (s *Server) openPorts() (err error) {
 		return err
 	}
 	if err := s.listenForRedis(); err != nil {
+		return err
+	}
+	if err := s.listenForEtcd(); err != nil {
 		return err
 	}
 	if s.cfg.MetricsAddress != "" {
@@ -309,6 +316,7 @@ func (s *Server) serve() {
 	})
 	s.probes.watch(s)
 	s.watchIsolation()
+	s.serveEtcd(metrics)
 }
 
 // serviceConfig returns the configuration of the service, whose clients connect with the node's own

@@ -36,6 +36,8 @@ type Stream struct {
 	waiting  bool
 	// reading is set while the first active watch waits for Answer, or for the rest of a revision.
 	reading bool
+	// bytes is the approximate memory of the watches.
+	bytes int
 }
 
 // NewStream returns a stream without watches. The hub calls wake when the stream has work.
@@ -80,6 +82,7 @@ func (s *Stream) Create(req *etcdpb.WatchCreateRequest, now *etcdpb.Reply) {
 	created.Created = true
 	s.out, s.active, s.watches[id] = append(s.out, created), append(s.active, w), w
 	s.hub.add(w, now.Revision)
+	s.bytes += w.memory()
 	if w.next.Revision < now.Compacted {
 		s.end(w, 0).CompactRevision = now.Compacted
 	}
@@ -106,6 +109,7 @@ func (s *Stream) end(w *watch, revision int64) *etcdpb.WatchResponse {
 		s.active, s.reading = slices.Delete(s.active, at, at+1), s.reading && at > 0
 	}
 	delete(s.watches, w.id)
+	s.bytes -= w.memory()
 	s.hub.remove(w)
 	if len(s.watches) == 0 {
 		s.stopWaiting()
@@ -146,6 +150,14 @@ func (s *Stream) Watch(id int64) *etcdpb.WatchCreateRequest {
 		return w.req
 	}
 	return nil
+}
+
+// Bytes returns the approximate memory of the watches, and of the events that they have not sent.
+func (s *Stream) Bytes() int {
+	if len(s.active) > 0 {
+		return s.bytes + s.active[0].bytes
+	}
+	return s.bytes
 }
 
 // Busy reports whether the stream is in the middle of something that only Next and Answer may

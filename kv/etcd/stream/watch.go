@@ -3,6 +3,8 @@ package stream
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
@@ -50,6 +52,12 @@ func newWatch(s *Stream, id int64, req *etcdpb.WatchCreateRequest, now *etcdpb.R
 		w.index = string(req.Key)
 	}
 	return w
+}
+
+// memory returns the approximate memory of the watch without its events.
+func (w *watch) memory() int {
+	const overhead = 640
+	return overhead + 3*proto.Size(w.req) + 4*len(w.req.Filters)
 }
 
 // examine adds an event to the pending ones if it matches. Events are shared, and never modified.

@@ -1,0 +1,187 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/service"
+)
+
+var errNoTLS = etcdError(codes.FailedPrecondition, "this node requires TLS: use an https:// endpoint, and the cluster's ca.crt")
+
+// begin authenticates the client of a call. A public call only requires TLS.
+func (s *Server) begin(ctx context.Context, public bool) (*call, error) {
+	client, caller := s.port.Client(ctx), service.Trusted()
+	switch credentials := client.Credentials; {
+	case client.Trusted:
+	case credentials.Plaintext:
+		return nil, errNoTLS
+	case !public:
+		credentials.Token, credentials.HasToken = tokenOf(ctx)
+		var denied *service.Error
+		caller, denied = s.cfg.Service.Authenticate(credentials, client.Address)
+		switch {
+		case denied == nil:
+		case denied.Code != service.Unauthenticated || credentials.HasToken:
+			return nil, statusOf(denied)
+		case credentials.Certificate.NoCertificate:
+			return nil, errNoUser // Clients log in when they get this error.
+		default:
+			return nil, etcdError(codes.Unauthenticated, "%s", denied.Message)
+		}
+	}
+	from, ok := s.port.Origin(ctx, caller, public && !client.Trusted)
+	if !ok {
+		return nil, errOverloaded
+	}
+	return &call{space: s.spaces[client.Listener], from: from}, nil
+}
+
+// tokenOf returns the token of a call, which etcd accepts under two names.
+func tokenOf(ctx context.Context) (token string, found bool) {
+	for _, name := range []string{"token", dial.TokenKey} {
+		if values := metadata.ValueFromIncomingContext(ctx, name); len(values) > 0 && values[0] != "" {
+			return strings.TrimPrefix(values[0], dial.TokenScheme), true
+		}
+	}
+	return "", false
+}
+
+// authenticate verifies a user's token, which the client sends as its password, and returns it.
+// Every node accepts it, and it is valid until an operator replaces it.
+func (c *call) authenticate(ctx context.Context, req *etcdpb.AuthenticateRequest) (*etcdpb.AuthenticateResponse, error) {
+	client := c.port.Client(ctx)
+	if client.Trusted {
+		return nil, errNoAuth
+	}
+	_, isToken := secure.ClusterOfToken(req.Password)
+	switch _, denied := c.cfg.Service.Login(ctx, req.Name, []byte(req.Password), client.Address); {
+	case denied != nil && denied.Code == service.Unavailable:
+		return nil, statusOf(denied)
+	case denied != nil:
+		return nil, errBadPassword
+	case !isToken:
+		return nil, etcdError(codes.InvalidArgument, "use the user's token as its password: `holdfast access token` creates one")
+	}
+	return &etcdpb.AuthenticateResponse{Header: c.header(0), Token: req.Password}, nil
+}
+
+func (c *call) authStatus(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.AuthStatusResponse, error) {
+	r, err := c.read(ctx, &etcdpb.Query{}, c.anyKey(auth.Data))
+	return &etcdpb.AuthStatusResponse{Header: c.header(r.GetRevision()), Enabled: !c.port.Client(ctx).Trusted}, err
+}
+
+// granted returns the name under which grants refer to a key (GATE-1).
+func (sp *space) granted(key []byte) []byte {
+	return slices.Concat([]byte("etcd/"), sp.name, []byte("/"), key)
+}
+
+// checkKeys checks the permissions for the keys that a request selects.
+func (sp *space) checkKeys(p *auth.Permit, key, end []byte, required auth.Permissions) error {
+	if len(end) == 0 {
+		return p.CheckKey(sp.granted(key), required)
+	}
+	span := keyspace.SpanOf(key, end)
+	keys := kvop.Range{From: sp.granted(key), To: sp.granted(span.To)}
+	if span.To == nil {
+		keys.To[len(keys.To)-1]++ // the end of the keyspace
+	}
+	return p.CheckRange(keys, required)
+}
+
+// anyKey requires one of the given permissions for at least one key of the keyspace.
+func (sp *space) anyKey(of auth.Permissions) permissions {
+	return func(p *auth.Permit) error { return p.CheckAnyKey(sp.granted(nil), of) }
+}
+
+// allKeys requires permissions for the whole keyspace.
+func (sp *space) allKeys(required auth.Permissions) permissions {
+	return func(p *auth.Permit) error { return p.CheckKey(sp.granted(nil), required) }
+}
+
+// checkOp checks the permissions for a valid operation.
+func (sp *space) checkOp(p *auth.Permit, op *etcdpb.RequestOp) error {
+	forWrite := func(previous bool) auth.Permissions {
+		if previous {
+			return auth.Data
+		}
+		return auth.Write
+	}
+	switch r, put, del := op.RequestRange, op.RequestPut, op.RequestDeleteRange; {
+	case r != nil:
+		return sp.checkKeys(p, r.Key, r.RangeEnd, auth.Read)
+	case put != nil:
+		return sp.checkKeys(p, put.Key, nil, forWrite(put.PrevKv))
+	case del != nil:
+		return sp.checkKeys(p, del.Key, del.RangeEnd, forWrite(del.PrevKv))
+	}
+	err := sp.anyKey(auth.Data)(p) // even an empty transaction returns the revision
+	for _, c := range op.RequestTxn.Compare {
+		if err == nil {
+			err = sp.checkKeys(p, c.Key, c.RangeEnd, auth.Read)
+		}
+	}
+	for _, nested := range slices.Concat(op.RequestTxn.Success, op.RequestTxn.Failure) {
+		if err == nil {
+			err = sp.checkOp(p, nested)
+		}
+	}
+	return err
+}
+
+// checkLeases requires permissions for all keys that the leases have. A lease has no owner, so that
+// is what keeps a user from ending or prolonging the keys of another.
+func (c *call) checkLeases(ctx context.Context, required auth.Permissions, ids ...int64) error {
+	if len(ids) == 0 || c.from.Caller.May(c.allKeys(required)) {
+		return nil
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		r, err := c.readPart(ctx, &etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: id, Keys: true}}, c.anyKey(required))
+		if err == nil {
+			err = c.checkLeaseKeys(r, required)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkLeaseKeys requires permissions for the keys in the reply to a query for a lease.
+func (c *call) checkLeaseKeys(r reply, required auth.Permissions) error {
+	denied := c.from.Caller.Authorize(func(p *auth.Permit) error {
+		for _, key := range r.Leases[0].Keys {
+			if err := p.CheckKey(c.granted(key), required); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if denied != nil {
+		return statusOf(denied)
+	}
+	return nil
+}
+
+// leasesOf appends the leases to which an operation may attach keys.
+func leasesOf(ids []int64, op *etcdpb.RequestOp) []int64 {
+	if id := op.RequestPut.GetLease(); id != 0 {
+		return append(ids, id)
+	}
+	for _, branch := range [][]*etcdpb.RequestOp{op.RequestTxn.GetSuccess(), op.RequestTxn.GetFailure()} {
+		for _, nested := range branch {
+			ids = leasesOf(ids, nested)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,18 @@
+// Package etcd serves etcd's v3 API, over gRPC and as JSON over HTTP/1.1. Each listener belongs to
+// one keyspace, which looks like one etcd cluster. docs/etcd.md describes what clients see.
+//
+// The package only translates. Package keyspace executes the requests in the keyspace's partition,
+// which the node's own client reaches through package service, so any node serves any keyspace, and
+// a write is executed once even if the leader changes. Package stream decides what watches receive.
+//
+// # Invariants
+//
+//	GATE-1  A client reads or changes key K of keyspace N only with the permission for "etcd/N/K".
+//	        A transaction needs the permissions of both branches. A watch ends when its client
+//	        loses the permission.
+//	GATE-2  The error "no leader" means that nothing was applied. A write whose outcome is unknown
+//	        ends with "request timed out".
+//	GATE-3  A stream ends with UNAVAILABLE when its node stops, is cut off, or cannot reach the
+//	        leader, so that its client continues on another node.
+//	GATE-4  Both protocols reach the same handlers, through the table in methods.go.
+package etcd

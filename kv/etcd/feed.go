@@ -1,0 +1,75 @@
+package etcd
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcd/stream"
+)
+
+const (
+	// changesWait is how long the leader keeps a query for changes before it confirms that there are
+	// none. That bounds how long a deposed leader goes unnoticed.
+	changesWait = time.Second
+	// feedPause is the pause after a failed query.
+	feedPause = 100 * time.Millisecond
+)
+
+// feed brings the changes of a keyspace to the watches on this node.
+type feed struct {
+	// mu guards the hub, all its streams, and healthy.
+	mu  sync.Mutex
+	hub *stream.Hub
+	// watched is signaled when a watch has been created.
+	watched chan struct{}
+	// healthy ends when the changes cannot be read, and is then replaced.
+	healthy context.Context
+	fail    context.CancelCauseFunc
+}
+
+func (f *feed) init(stopping context.Context, limits stream.Limits) {
+	f.hub, f.watched = stream.NewHub(limits), make(chan struct{}, 1)
+	f.healthy, f.fail = context.WithCancelCause(stopping)
+}
+
+// locked calls do while it may use the hub and its streams.
+func (f *feed) locked(do func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do()
+}
+
+// follow executes the queries of the hub until the server stops. If one fails, it ends all watch
+// streams, whose clients may have more luck on another node (GATE-3).
+func (sp *space) follow() {
+	f := &sp.feed
+	for sp.stopping.Err() == nil {
+		var query *etcdpb.Query
+		if f.locked(func() { query = f.hub.Query() }); query == nil {
+			select {
+			case <-f.watched:
+			case <-sp.stopping.Done():
+			}
+			continue
+		}
+		r, err := sp.send(sp.stopping, core.KeyspaceRead, query, changesWait)
+		if err != nil {
+			err = statusOf(err)
+		} else if r.Failure != etcdpb.Failure_COMPACTED {
+			err = failureError(r.Failure)
+		}
+		if err == nil {
+			f.locked(func() { f.hub.Add(query, r.Reply) })
+			continue
+		}
+		f.locked(func() {
+			f.fail(err)
+			f.healthy, f.fail = context.WithCancelCause(sp.stopping)
+		})
+		sleep.For(sp.stopping, feedPause)
+	}
+}

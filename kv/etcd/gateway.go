@@ -1,0 +1,262 @@
+package etcd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/service"
+)
+
+const (
+	// maxJSON bounds a JSON message, in which keys and values are base64.
+	maxJSON = 2 * maxMessage
+	// jsonExpansion is how much more memory than its text a message is assumed to take.
+	jsonExpansion = 4
+)
+
+var (
+	jsonOut = protojson.MarshalOptions{UseProtoNames: true}
+	jsonIn  = protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 32}
+)
+
+// gateway returns the handler for HTTP.
+func (s *Server) gateway() http.Handler {
+	mux := http.NewServeMux()
+	for _, m := range allMethods() {
+		for path := range strings.FieldsSeq(m.paths) {
+			for _, prefix := range []string{"/v3/", "/v3beta/"} {
+				mux.HandleFunc(prefix+path, func(w http.ResponseWriter, r *http.Request) { s.serveJSON(&m, w, r) })
+			}
+		}
+	}
+	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, http.StatusOK, fmt.Appendf(nil, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, version))
+	})
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
+	mux.HandleFunc("GET /readyz", s.serveHealth)
+	mux.HandleFunc("GET /health", s.serveHealth)
+	return mux
+}
+
+// serveHealth reports whether a linearizable read succeeds.
+func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	c, err := s.begin(r.Context(), true)
+	if err == nil {
+		_, err = c.acknowledge(r.Context(), nil)
+	}
+	switch reason := status.Convert(err).Message(); {
+	case r.URL.Path == "/health" && err == nil:
+		writeJSON(w, http.StatusOK, []byte(`{"health":"true","reason":""}`))
+	case r.URL.Path == "/health":
+		writeJSON(w, http.StatusServiceUnavailable, fmt.Appendf(nil, `{"health":"false","reason":%s}`, quote(reason)))
+	case err == nil:
+		_, _ = io.WriteString(w, "ok\n")
+	default:
+		http.Error(w, reason, http.StatusServiceUnavailable)
+	}
+}
+
+func (s *Server) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
+	x := newJSONExchange(s, w, r)
+	defer x.close()
+	ctx := metadata.NewIncomingContext(r.Context(), metadata.MD{
+		"token": r.Header.Values("Grpc-Metadata-Token"), "authorization": r.Header.Values("Authorization"),
+		"hasleader": r.Header.Values("Grpc-Metadata-Hasleader"),
+	})
+	var err error
+	switch {
+	case r.Header.Get("Origin") != "":
+		// Otherwise any web page could reach a loopback port through its visitor's browser.
+		err = status.Error(codes.PermissionDenied, "requests from web pages are not served")
+	case r.Method != http.MethodPost:
+		err = status.Error(codes.Unimplemented, "Method Not Allowed")
+	case m.unary != nil:
+		err = x.serveUnary(ctx, m)
+	default:
+		// An error means that the connection is closed, which the next read or write reports.
+		_, _ = x.control.EnableFullDuplex(), x.control.SetReadDeadline(time.Time{})
+		err = s.serveStream(ctx, m, x)
+	}
+	if err != nil {
+		x.fail(err, m.stream != nil)
+	}
+}
+
+// jsonExchange is an HTTP request and its response. As a stream, the body of each is a sequence of
+// JSON messages.
+type jsonExchange struct {
+	server  *Server
+	w       http.ResponseWriter
+	control *http.ResponseController
+	// responded is set once the status line has been written.
+	responded bool
+
+	// reading is held while the request is read, and guards the fields up to held.
+	reading sync.Mutex
+	body    io.Reader
+	decoder *json.Decoder
+	// size is how much of the current message has been read, and held counts its memory.
+	size int
+	held *service.Account
+	// complete is set at the end of the body, and closed when the handler has returned.
+	complete, closed atomic.Bool
+}
+
+func newJSONExchange(s *Server, w http.ResponseWriter, r *http.Request) *jsonExchange {
+	x := &jsonExchange{
+		server: s, w: w, control: http.NewResponseController(w), body: r.Body,
+		held: &service.Account{Budget: s.port.Admission.Budget, Allowance: allowance},
+	}
+	x.decoder = json.NewDecoder(x)
+	return x
+}
+
+// close interrupts a goroutine that is still reading the request, which must not outlast the handler.
+func (x *jsonExchange) close() {
+	x.closed.Store(true)
+	if !x.reading.TryLock() {
+		if !x.complete.Load() {
+			_ = x.control.SetReadDeadline(time.Now()) // it fails if the connection is closed
+		}
+		x.reading.Lock()
+	}
+	defer x.reading.Unlock()
+	resize(x.held, 0)
+}
+
+// Read implements io.Reader for the decoder. It bounds the size of a message.
+func (x *jsonExchange) Read(b []byte) (int, error) {
+	n, err := x.body.Read(b[:min(len(b), allowance)])
+	x.size += n
+	switch {
+	case x.size > maxJSON:
+		return 0, errTooLarge
+	case !resize(x.held, max(jsonExpansion*x.size, int(x.held.Bytes()))): // the decoder keeps its buffer
+		return 0, errOverloaded
+	case err == io.EOF:
+		x.complete.Store(true)
+	}
+	return n, err
+}
+
+// RecvMsg implements messages.
+func (x *jsonExchange) RecvMsg(m any) error {
+	x.reading.Lock()
+	defer x.reading.Unlock()
+	if x.closed.Load() {
+		return context.Canceled
+	}
+	var text json.RawMessage
+	x.size = 0
+	err := x.decoder.Decode(&text)
+	if _, isStatus := status.FromError(err); err == io.EOF || err != nil && isStatus {
+		return err
+	}
+	if len(text) > allowance { // many empty elements take far more memory than their text
+		x.server.decoding.Lock()
+		defer x.server.decoding.Unlock()
+	}
+	if err == nil {
+		err = jsonIn.Unmarshal(text, m.(proto.Message))
+	}
+	if err != nil {
+		return status.Errorf(codes.InvalidArgument, "%.300s", err)
+	}
+	return nil
+}
+
+// serveUnary serves a call with one request, which may be empty, and one response.
+func (x *jsonExchange) serveUnary(ctx context.Context, m *method) error {
+	resp, err := x.server.serveUnary(ctx, m, func(req any) error {
+		if err := x.RecvMsg(req); !errors.Is(err, io.EOF) {
+			return err
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var text bytes.Buffer
+	if err := appendJSON(&text, resp); err != nil {
+		return err
+	}
+	writeJSON(x.w, http.StatusOK, text.Bytes())
+	return nil
+}
+
+// appendJSON appends a message without the white space that protojson adds at random.
+func appendJSON(dst *bytes.Buffer, m any) error {
+	text, err := jsonOut.Marshal(m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	return json.Compact(dst, text)
+}
+
+// SendMsg implements messages. Each message is one line and one chunk, which clients rely on.
+func (x *jsonExchange) SendMsg(m any) error {
+	text := bytes.NewBufferString(`{"result":`)
+	if err := appendJSON(text, m); err != nil {
+		return err
+	}
+	text.WriteString("}\n")
+	x.w.Header().Set("Content-Type", "application/json")
+	x.responded = true
+	if _, err := x.w.Write(text.Bytes()); err != nil {
+		return err
+	}
+	return x.control.Flush()
+}
+
+// fail ends the response with an error. Clients read its text from "message" or, if they were
+// written for etcd 3.5, from "error".
+func (x *jsonExchange) fail(err error, stream bool) {
+	st := status.Convert(err)
+	text := fmt.Appendf(nil, `{"error":%s,"code":%d,"message":%[1]s}`, quote(st.Message()), st.Code())
+	if stream {
+		text = fmt.Appendf(nil, `{"error":{"code":%d,"message":%s}}`+"\n", st.Code(), quote(st.Message()))
+	}
+	if x.responded {
+		_, _ = x.w.Write(text) // the client may be gone
+		return
+	}
+	code, known := httpStatus[st.Code()]
+	if !known {
+		code = http.StatusInternalServerError
+	}
+	writeJSON(x.w, code, text)
+}
+
+// httpStatus has the status that etcd's gateway uses for each code.
+var httpStatus = map[codes.Code]int{
+	codes.InvalidArgument: http.StatusBadRequest, codes.FailedPrecondition: http.StatusBadRequest, codes.OutOfRange: http.StatusBadRequest,
+	codes.Unauthenticated: http.StatusUnauthorized, codes.PermissionDenied: http.StatusForbidden, codes.NotFound: http.StatusNotFound,
+	codes.ResourceExhausted: http.StatusTooManyRequests, codes.Unimplemented: http.StatusNotImplemented,
+	codes.Unavailable: http.StatusServiceUnavailable, codes.DeadlineExceeded: http.StatusGatewayTimeout,
+}
+
+func quote(text string) []byte {
+	quoted, _ := json.Marshal(text) // a string can always be encoded
+	return quoted
+}
+
+func writeJSON(w http.ResponseWriter, code int, text []byte) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_, _ = w.Write(text) // the client may be gone
+}

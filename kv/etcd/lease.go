@@ -1,0 +1,101 @@
+package etcd
+
+import (
+	"context"
+	"io"
+	"math"
+	"math/rand/v2"
+
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+)
+
+// leaseResponse returns the response for one of the leases in a reply.
+func (c *call) leaseResponse(r reply, i int) *etcdpb.LeaseResponse {
+	r.Leases[i].Header = c.header(r.Revision)
+	return r.Leases[i]
+}
+
+func (c *call) grant(ctx context.Context, req *etcdpb.LeaseGrantRequest) (*etcdpb.LeaseResponse, error) {
+	if req.ID == 0 {
+		req.ID = 1 + rand.Int64N(math.MaxInt64)
+	}
+	r, err := c.write(ctx, &etcdpb.Command{Grant: req}, c.anyKey(auth.Write))
+	if err != nil {
+		return nil, err
+	}
+	return c.leaseResponse(r, 0), nil
+}
+
+func (c *call) revoke(ctx context.Context, req *etcdpb.LeaseRequest) (*etcdpb.HeaderResponse, error) {
+	if err := c.checkLeases(ctx, auth.Write, req.ID); err != nil {
+		return nil, err
+	}
+	r, err := c.write(ctx, &etcdpb.Command{Revoke: req}, c.anyKey(auth.Write))
+	return &etcdpb.HeaderResponse{Header: c.header(r.GetRevision())}, err
+}
+
+func (c *call) timeToLive(ctx context.Context, req *etcdpb.LeaseRequest) (*etcdpb.LeaseResponse, error) {
+	r, err := c.read(ctx, &etcdpb.Query{Lease: req}, c.anyKey(auth.Data))
+	if err == nil {
+		err = c.checkLeaseKeys(r, auth.Read)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.leaseResponse(r, 0), nil
+}
+
+func (c *call) leases(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.LeaseLeasesResponse, error) {
+	r, err := c.read(ctx, &etcdpb.Query{Leases: true}, c.allKeys(auth.Read))
+	resp := &etcdpb.LeaseLeasesResponse{Header: c.header(r.GetRevision())}
+	for _, l := range r.GetLeases() {
+		resp.Leases = append(resp.Leases, &etcdpb.LeaseStatus{ID: l.ID})
+	}
+	return resp, err
+}
+
+// keepAlive renews leases. A renewal is a log entry, so all requests that arrive while one is in
+// progress share the next.
+func (c *call) keepAlive(ctx context.Context, s messages) error {
+	ctx, release := c.streamContext(ctx, c.stopping)
+	defer release()
+	requests := receive(ctx, s, keyspace.MaxRenewals, func(req *etcdpb.LeaseRequest) int64 { return req.ID })
+	for {
+		var ids []int64
+		select {
+		case id, open := <-requests.values:
+			if !open && requests.err == io.EOF {
+				return nil
+			} else if !open {
+				return requests.err
+			}
+			for ids = append(ids, id); len(requests.values) > 0 && len(ids) < keyspace.MaxRenewals; {
+				ids = append(ids, <-requests.values)
+			}
+		case <-ctx.Done():
+			return streamError(ctx, ctx.Err())
+		}
+		r, err := c.renew(ctx, ids)
+		if err != nil {
+			return streamError(ctx, err)
+		}
+		for i := range r.Leases {
+			if err := s.SendMsg(c.leaseResponse(r, i)); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (c *call) renew(ctx context.Context, ids []int64) (reply, error) {
+	if err := c.checkLeases(ctx, auth.Write, ids...); err != nil {
+		return reply{}, err
+	}
+	command := &etcdpb.Command{}
+	for _, id := range ids {
+		command.Renew = append(command.Renew, uint64(id))
+	}
+	return c.write(ctx, command, c.anyKey(auth.Write))
+}

@@ -1,0 +1,185 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
+)
+
+// method is a method of etcd's API (GATE-4).
+type method struct {
+	// name is the service and the method in gRPC. paths are its paths in the JSON gateway, below
+	// /v3/ and separated by spaces.
+	name, paths string
+	handler
+	// public is set if a client may call it without authenticating.
+	public bool
+}
+
+// handler executes a method. It has one of unary, stream and refusal.
+type handler struct {
+	// unary gets the request by calling receive.
+	unary  func(c *call, ctx context.Context, receive func(any) error) (any, error)
+	stream func(c *call, ctx context.Context, s messages) error
+	// manyRequests is set if the client of a stream sends more than one message.
+	manyRequests bool
+	// refusal says what to do instead of calling the method.
+	refusal string
+}
+
+func unary[Request, Response any](handle func(*call, context.Context, *Request) (*Response, error)) handler {
+	return handler{unary: func(c *call, ctx context.Context, receive func(any) error) (any, error) {
+		req := new(Request)
+		if err := receive(req); err != nil {
+			return nil, err
+		}
+		return handle(c, ctx, req)
+	}}
+}
+
+const (
+	keepAliveMethod = "etcdserverpb.Lease/LeaseKeepAlive"
+	watchMethod     = "etcdserverpb.Watch/Watch"
+)
+
+var served = []method{
+	{name: "etcdserverpb.KV/Range", paths: "kv/range", handler: unary((*call).rangeKeys)},
+	{name: "etcdserverpb.KV/RangeStream", handler: handler{stream: (*call).rangeStream}},
+	{name: "etcdserverpb.KV/Put", paths: "kv/put", handler: unary((*call).put)},
+	{name: "etcdserverpb.KV/DeleteRange", paths: "kv/deleterange", handler: unary((*call).deleteRange)},
+	{name: "etcdserverpb.KV/Txn", paths: "kv/txn", handler: unary((*call).txn)},
+	{name: "etcdserverpb.KV/Compact", paths: "kv/compaction", handler: unary((*call).compact)},
+	{name: watchMethod, paths: "watch", handler: handler{stream: (*call).watch, manyRequests: true}},
+
+	{name: "etcdserverpb.Lease/LeaseGrant", paths: "lease/grant", handler: unary((*call).grant)},
+	{name: "etcdserverpb.Lease/LeaseRevoke", paths: "lease/revoke kv/lease/revoke", handler: unary((*call).revoke)},
+	{name: keepAliveMethod, paths: "lease/keepalive", handler: handler{stream: (*call).keepAlive, manyRequests: true}},
+	{name: "etcdserverpb.Lease/LeaseTimeToLive", paths: "lease/timetolive kv/lease/timetolive", handler: unary((*call).timeToLive)},
+	{name: "etcdserverpb.Lease/LeaseLeases", paths: "lease/leases kv/lease/leases", handler: unary((*call).leases)},
+
+	{name: "etcdserverpb.Cluster/MemberList", paths: "cluster/member/list", handler: unary((*call).memberList), public: true},
+	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status)},
+	{name: "etcdserverpb.Maintenance/Alarm", paths: "maintenance/alarm", handler: unary((*call).alarm)},
+	{name: "etcdserverpb.Maintenance/Defragment", paths: "maintenance/defragment", handler: unary((*call).acknowledge)},
+	{name: "etcdserverpb.Auth/Authenticate", paths: "auth/authenticate", handler: unary((*call).authenticate), public: true},
+	{name: "etcdserverpb.Auth/AuthStatus", paths: "auth/status", handler: unary((*call).authStatus)},
+}
+
+// refused lists the other methods of etcd. A path that ends with a slash stands for all below it.
+var refused = []struct{ service, methods, paths, refusal string }{
+	{"etcdserverpb.Cluster", "MemberAdd MemberPromote", "cluster/member/add cluster/member/promote", "start a node with `holdfast server --join`"},
+	{"etcdserverpb.Cluster", "MemberRemove", "cluster/member/remove", "use `holdfast cluster remove`"},
+	{"etcdserverpb.Cluster", "MemberUpdate", "cluster/member/update", "restart the node with `holdfast server --advertise`"},
+	{"etcdserverpb.Maintenance", "Snapshot", "maintenance/snapshot", "use `holdfast backup create`"},
+	{"etcdserverpb.Maintenance", "MoveLeader", "maintenance/transfer-leadership", "use `holdfast cluster transfer-leader`"},
+	{"etcdserverpb.Maintenance", "Hash HashKV", "maintenance/hash maintenance/hashkv", "replicas compare their states by themselves, and `holdfast check cluster` reports the result"},
+	{"etcdserverpb.Maintenance", "Downgrade", "maintenance/downgrade", "`holdfast cluster upgrade` controls the feature level"},
+	{"etcdserverpb.Auth", "AuthEnable AuthDisable", "auth/enable auth/disable", "`holdfast server --tls-dir` enables authentication"},
+	{
+		"etcdserverpb.Auth", "UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole " +
+			"RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission", "auth/user/ auth/role/", "use `holdfast access`",
+	},
+	{"v3lockpb.Lock", "Lock Unlock", "lock/", "use the client's own locks, which are built on keys and leases, as `etcdctl lock` is"},
+	{"v3electionpb.Election", "Campaign Proclaim Leader Observe Resign", "election/", "use the client's own elections, which are built on keys and leases, as `etcdctl elect` is"},
+}
+
+// allMethods returns the methods that are served, and those that are refused.
+func allMethods() []method {
+	all := served[:len(served):len(served)]
+	for _, r := range refused {
+		paths := r.paths
+		for name := range strings.FieldsSeq(r.methods) {
+			all, paths = append(all, method{name: r.service + "/" + name, paths: paths, handler: handler{refusal: r.refusal}}), ""
+		}
+	}
+	return all
+}
+
+func (h *handler) refuse() error {
+	return status.Error(codes.Unimplemented, "this is Holdfast, which does not serve this call of etcd's API: "+h.refusal)
+}
+
+func (s *Server) serveUnary(ctx context.Context, m *method, receive func(any) error) (any, error) {
+	c, err := s.begin(ctx, m.public)
+	if err != nil {
+		return nil, err
+	}
+	return m.unary(c, ctx, receive)
+}
+
+func (s *Server) serveStream(ctx context.Context, m *method, stream messages) error {
+	if m.refusal != "" {
+		return m.refuse()
+	}
+	c, err := s.begin(ctx, m.public)
+	if err != nil {
+		return err
+	}
+	return m.stream(c, ctx, stream)
+}
+
+// register registers the methods with gRPC, under etcd's names.
+func (s *Server) register() {
+	services := map[string]*grpc.ServiceDesc{}
+	for _, m := range allMethods() {
+		service, name, _ := strings.Cut(m.name, "/")
+		if services[service] == nil {
+			services[service] = &grpc.ServiceDesc{ServiceName: service}
+		}
+		desc := services[service]
+		if m.unary != nil {
+			desc.Methods = append(desc.Methods, grpc.MethodDesc{
+				MethodName: name,
+				Handler: func(_ any, ctx context.Context, receive func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+					return s.serveUnary(ctx, &m, receive)
+				},
+			})
+			continue
+		}
+		desc.Streams = append(desc.Streams, grpc.StreamDesc{
+			StreamName: name, ServerStreams: true, ClientStreams: m.manyRequests,
+			Handler: func(_ any, stream grpc.ServerStream) error { return s.serveStream(stream.Context(), &m, stream) },
+		})
+	}
+	for _, desc := range services {
+		s.port.GRPC.RegisterService(desc, nil)
+	}
+	healthpb.RegisterHealthServer(s.port.GRPC, health.NewServer())
+}
+
+// maxMessage bounds a message of a client. Like etcd, the server reads somewhat more than it
+// accepts.
+const maxMessage = 2 << 20
+
+// intakeLimits returns the limits of each method. Watches and renewals have budgets of their own,
+// so that other calls cannot starve them.
+func intakeLimits() func(fullMethod string) *intake.Limits {
+	const kib, mib = 1 << 10, 1 << 20
+	var (
+		call = &intake.Limits{
+			Budget: &intake.Budget{Open: 256 * mib, Buffered: 128 * mib}, Call: 12 * kib, Message: maxMessage, Queued: maxMessage, Elements: 8 * mib,
+		}
+		watch = &intake.Limits{
+			Budget: &intake.Budget{Open: 1024 * mib, Buffered: 32 * mib}, Streaming: true, Call: 32 * kib, Message: 64 * kib, Elements: 4 * kib,
+		}
+		keepAlive = &intake.Limits{
+			Budget: &intake.Budget{Open: 512 * mib, Buffered: 32 * mib}, Streaming: true, Call: 40 * kib, Message: 4 * kib, Elements: 4 * kib,
+		}
+	)
+	return func(method string) *intake.Limits {
+		switch method {
+		case "/" + watchMethod:
+			return watch
+		case "/" + keepAliveMethod:
+			return keepAlive
+		}
+		return call
+	}
+}

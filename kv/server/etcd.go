@@ -1,0 +1,96 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/service"
+)
+
+// Keyspace is a keyspace that a node serves to etcd's clients.
+type Keyspace struct {
+	// Name must be valid (keyspace.CheckName). Address is where to listen; see CheckEtcdAddress.
+	Name, Address string
+	// URL is what the member list says about this node. "" derives it from Address.
+	URL string
+}
+
+// CheckEtcdAddress is like CheckRedisAddress, for the port of a keyspace.
+func CheckEtcdAddress(address string, requiresTLS, insecure bool) error {
+	return checkClientAddress("etcd", address, requiresTLS, insecure)
+}
+
+func (s *Server) listenForEtcd() error {
+	for i, k := range s.cfg.Etcd {
+		if slices.ContainsFunc(s.cfg.Etcd[:i], func(other Keyspace) bool { return other.Name == k.Name }) {
+			return fmt.Errorf("keyspace %q is listed twice", k.Name)
+		}
+		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.requiresTLS(), s.cfg.Insecure)); err != nil {
+			return err
+		}
+		l, err := s.cfg.listen(k.Address)
+		if err != nil {
+			return err
+		}
+		s.keyspaces = append(s.keyspaces, etcd.Keyspace{Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k.Address, l))})
+	}
+	return nil
+}
+
+// urlOf returns the URL of a listener. If it listens on all addresses, the URL has the host under
+// which the other nodes know this one.
+func (s *Server) urlOf(address string, l net.Listener) string {
+	// All three addresses have been checked.
+	host, _, _ := net.SplitHostPort(address)
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(s.cfg.Members[s.cfg.Node])
+	}
+	if s.secure != nil {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
+}
+
+// serveEtcd starts the service for etcd's clients, which is a client of this node.
+func (s *Server) serveEtcd(metrics *service.Metrics) {
+	if len(s.keyspaces) == 0 {
+		return
+	}
+	s.etcd = etcd.Start(etcd.Config{
+		Keyspaces: s.keyspaces, Service: s.service, Node: uint64(s.cfg.Node), Cluster: s.cfg.ClusterName,
+		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
+		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
+		Secure: s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
+	})
+	s.registry.MustRegister(clientMemory("etcd", s.etcd.HeldBytes))
+	for _, k := range s.keyspaces {
+		s.log.Info("serving etcd clients", "keyspace", k.Name, "address", k.Listener.Addr().String(), "url", k.URL)
+	}
+}
+
+// EtcdAddr returns the address at which a keyspace is served, or "" if it is not.
+func (s *Server) EtcdAddr(name string) string {
+	for _, k := range s.keyspaces {
+		if k.Name == name {
+			return k.Listener.Addr().String()
+		}
+	}
+	return ""
+}
+
+// closeEtcd closes the ports of the keyspaces, and all their connections.
+func (s *Server) closeEtcd() {
+	if s.etcd != nil {
+		s.etcd.Close()
+		return
+	}
+	for _, k := range s.keyspaces {
+		_ = k.Listener.Close() // nothing was served on it
+	}
+}
