@@ -51,6 +51,8 @@ type Shape struct {
 	Secure bool
 	// Redis is where node 1 serves Redis clients if it has a certificate, "" for nowhere.
 	Redis string
+	// Etcd has the keyspace that node 1 serves if it has a certificate.
+	Etcd []server.Keyspace
 }
 
 // Cluster is several nodes in this process.
@@ -63,6 +65,7 @@ type Cluster struct {
 	cut       *Cut
 	certs     *certificates
 	redis     string
+	etcd      []server.Keyspace
 	log       *slog.Logger
 	servers   map[env.NodeID]*server.Server
 	// stopped records how each node that is not running was stopped.
@@ -72,7 +75,7 @@ type Cluster struct {
 // Start starts a cluster whose ports begin at port, with its data below dir.
 func Start(dir string, shape Shape, port int, log *slog.Logger) (*Cluster, error) {
 	c := &Cluster{
-		dir: dir, port: port, deadAfter: shape.DeadAfter, redis: shape.Redis, members: map[env.NodeID]string{}, log: log,
+		dir: dir, port: port, deadAfter: shape.DeadAfter, redis: shape.Redis, etcd: shape.Etcd, members: map[env.NodeID]string{}, log: log,
 		servers: map[env.NodeID]*server.Server{}, stopped: map[env.NodeID]string{},
 	}
 	var err error
@@ -126,15 +129,15 @@ func (c *Cluster) StartNode(id env.NodeID) error {
 	if err != nil {
 		return err
 	}
-	redis := ""
+	redis, etcd := "", []server.Keyspace(nil)
 	if id == 1 && c.certs != nil {
-		redis = c.redis
+		redis, etcd = c.redis, c.etcd
 	}
 	s, err := server.Start(server.Config{
 		Node: id, ClusterName: clusterName, Version: build.Version(), Members: c.members,
 		Dial: c.cut.Dialer(id), Dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), Logger: c.log,
 		New: !c.mark.Formed, Join: c.mark.Joining == id, Partitions: c.mark.Partitions, DeadAfter: c.deadAfter,
-		MaxFiles: osio.MaxFiles() / mostNodes, TLSDir: tlsDir, RedisAddress: redis,
+		MaxFiles: osio.MaxFiles() / mostNodes, TLSDir: tlsDir, RedisAddress: redis, Etcd: etcd,
 		Load: func() int { return 1 }, // all nodes share this process, so others could not help a busy one
 	})
 	if err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/server"
 )
 
 // firstLeader bounds the wait for the first leader.
@@ -43,6 +44,8 @@ type options struct {
 	noShell         bool
 	redis           string
 	redisGiven      bool
+	etcd            string
+	etcdGiven       bool
 	console         string
 	page            Console
 	timing          bool
@@ -69,6 +72,7 @@ func Command(streams *style.Streams, format *style.Format, page Console) *cobra.
 		PreRunE: func(*cobra.Command, []string) error { return o.check() },
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.partitionsGiven, o.redisGiven = config.Given(c.Flags(), "partitions"), config.Given(c.Flags(), serve.RedisFlag)
+			o.etcdGiven = config.Given(c.Flags(), serve.EtcdFlag)
 			return run(c.Context(), streams, *format, o)
 		},
 	}
@@ -80,6 +84,7 @@ func Command(streams *style.Streams, format *style.Format, page Console) *cobra.
 	f.BoolVar(&o.ephemeral, "ephemeral", false, "use a temporary data directory that is removed at the end")
 	f.BoolVar(&o.secure, "secure", false, "use TLS, with certificates that are created in the data directory")
 	f.StringVar(&o.redis, serve.RedisFlag, defaultRedis, "address for Redis clients (empty = none); with --secure only if it is given, and on node 1")
+	f.StringVar(&o.etcd, serve.EtcdFlag, defaultEtcd, "address for etcd clients, or NAME=ADDRESS to name their keyspace (empty = none); with --secure only if it is given, and on node 1")
 	f.StringVar(&o.console, "console-listen", page.Listen, "loopback address of the web console (empty = none)")
 	f.BoolVar(&o.noShell, "no-shell", false, "serve until SIGINT or SIGTERM, without a shell")
 	f.BoolVar(&o.timing, "timing", false, "show the duration of each command (always on a terminal)")
@@ -98,11 +103,21 @@ func (o *options) check() error {
 	if o.console != "" && loopback.CheckAddress(o.console) != nil {
 		err = exit.Usagef("example: --console-listen 127.0.0.1:8080", "--console-listen must be a loopback address, got %s", o.console)
 	}
+	_, etcdErr := o.keyspaces()
 	return cmp.Or(
 		exit.CheckRange("--nodes", o.nodes, 1, maxNodes, "3 nodes tolerate the loss of one, 5 of two"),
 		exit.CheckRange("--port", o.port, 1, 65536-o.nodes, fmt.Sprintf("the default is %d", defaultPort)),
-		serve.CheckRedis(o.redis, o.secure, false, serve.LoopbackOnly), serve.CheckPartitions(o.partitions), serve.CheckDeadAfter(o.partitions, o.deadAfter), connect.CheckTimeout("--timeout", o.timeout), err,
+		serve.CheckRedis(o.redis, o.secure, false, serve.LoopbackOnly), serve.CheckPartitions(o.partitions), serve.CheckDeadAfter(o.partitions, o.deadAfter), connect.CheckTimeout("--timeout", o.timeout), err, etcdErr,
 	)
+}
+
+// keyspaces returns the keyspace to serve, if there is one.
+func (o *options) keyspaces() ([]server.Keyspace, error) {
+	if o.etcd == "" {
+		return nil, nil
+	}
+	k, err := serve.ParseKeyspace(o.etcd, o.secure, false, "")
+	return []server.Keyspace{k}, err
 }
 
 func run(ctx context.Context, streams *style.Streams, format style.Format, o options) (err error) {
@@ -132,6 +147,9 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	if o.redisGiven {
 		shape.Redis = o.redis
 	}
+	if o.etcdGiven {
+		shape.Etcd, _ = o.keyspaces() // it was checked
+	}
 	cluster, err := Start(o.data, shape, o.port, logger)
 	if err != nil {
 		return err
@@ -150,7 +168,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	if err := beside.start(ctx, cluster, &o); err != nil {
 		return err
 	}
-	o.console, o.redis = beside.console, beside.redis
+	o.console, o.redis, o.etcd = beside.console, beside.redis, beside.etcd
 	welcome(streams, cluster, o, logPath)
 	if o.noShell {
 		<-ctx.Done()
@@ -170,6 +188,18 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 func redisArguments(address string) string {
 	host, port, _ := net.SplitHostPort(address) // it was checked
 	return fmt.Sprintf("-h %s -p %s", host, port)
+}
+
+// etcdArguments returns the arguments with which etcdctl connects to an address. tlsDir is empty
+// unless the cluster is secure.
+func etcdArguments(address, tlsDir string) string {
+	switch {
+	case tlsDir != "":
+		return fmt.Sprintf(" --endpoints https://%s --cacert %[2]s/ca.crt --cert %[2]s/tls.crt --key %[2]s/tls.key", address, tlsDir)
+	case address != defaultEtcd:
+		return " --endpoints " + address
+	}
+	return ""
 }
 
 func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
@@ -200,6 +230,9 @@ func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
 	streams.Talk("  grpcurl %s %s list", plain, c.Endpoints()[0])
 	if o.redis != "" {
 		streams.Talk("  redis-cli %s%s get user1", redisArguments(o.redis), redisTLS)
+	}
+	if o.etcd != "" {
+		streams.Talk("  etcdctl%s put a 1", etcdArguments(o.etcd, c.certs.operator()))
 	}
 	if o.noShell {
 		streams.Talk("Ctrl-C stops the cluster.")

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/redis"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -16,6 +17,9 @@ import (
 // defaultRedis differs from the standard Redis port, where other programs on this machine may
 // expect a real Redis.
 const defaultRedis = "127.0.0.1:7379"
+
+// defaultEtcd is where etcdctl connects without arguments.
+const defaultEtcd = "127.0.0.1:2379"
 
 // Console is the web console. It is passed in because the tests of package console import this
 // package.
@@ -27,14 +31,14 @@ type Console struct {
 
 // services run separately from the nodes, so that they keep running when a node is killed.
 type services struct {
-	// console and redis are their addresses, "" for none.
-	console, redis string
-	cancel         context.CancelFunc
-	running        sync.WaitGroup
+	// console, redis and etcd are their addresses, "" for none.
+	console, redis, etcd string
+	cancel               context.CancelFunc
+	running              sync.WaitGroup
 }
 
-// start starts the console and the Redis port. In a secure cluster node 1 serves that port, because
-// only nodes know the users. Call stop even after an error.
+// start starts the console, and the ports for Redis and etcd. In a secure cluster node 1 serves
+// those ports, because only nodes know the users. Call stop even after an error.
 func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx)) // they last as long as the nodes
 	if o.console != "" && c.Sharded() {
@@ -49,6 +53,9 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 				c.log.Error("the console has stopped", "error", err)
 			}
 		})
+	}
+	if err := s.startEtcd(ctx, c, o); err != nil {
+		return err
 	}
 	s.redis = c.redis
 	if o.redis == "" || c.certs != nil {
@@ -69,6 +76,32 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	s.redis = server.Addr()
 	s.running.Go(func() {
 		<-ctx.Done()
+		own.Stop(context.WithoutCancel(ctx))
+	})
+	return nil
+}
+
+func (s *services) startEtcd(ctx context.Context, c *Cluster, o *options) error {
+	if c.certs != nil && len(c.etcd) > 0 {
+		s.etcd = c.servers[1].EtcdAddr(c.etcd[0].Name)
+	}
+	keyspaces, err := o.keyspaces()
+	if len(keyspaces) == 0 || c.certs != nil || err != nil {
+		return err
+	}
+	l, err := loopback.Listen(keyspaces[0].Address, defaultEtcd)
+	if err != nil {
+		return err
+	}
+	s.etcd = l.Addr().String()
+	own := service.New(service.Config{Client: client.Config{Endpoints: c.Endpoints()}})
+	server := etcd.Start(etcd.Config{
+		Keyspaces: []etcd.Keyspace{{Name: keyspaces[0].Name, Listener: l, URL: "http://" + s.etcd}},
+		Service:   own, Node: 1, Cluster: clusterName, Logger: c.log,
+	})
+	s.running.Go(func() {
+		<-ctx.Done()
+		server.Stop(context.WithoutCancel(ctx))
 		own.Stop(context.WithoutCancel(ctx))
 	})
 	return nil

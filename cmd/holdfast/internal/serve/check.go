@@ -59,6 +59,9 @@ func (o *options) needs(cfg *server.Config) *hostNeeds {
 	if cfg.MetricsAddress != "" {
 		n.Listen["--metrics-addr"] = cfg.MetricsAddress
 	}
+	for _, k := range cfg.Etcd {
+		n.Listen["--"+EtcdFlag+" "+k.Name] = k.Address
+	}
 	if cfg.RedisAddress != "" {
 		n.Listen["--"+RedisFlag] = cfg.RedisAddress
 	}

@@ -50,6 +50,7 @@ type options struct {
 	fresh     string
 	metrics   string
 	redis     string
+	etcd      etcdOptions
 	logLevel  string
 	logFormat string
 	gcPercent int
@@ -145,6 +146,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.BoolVar(&o.spread, "spread-leaders", false, "let all nodes lead partitions at all times, not only when one node is too busy to lead them alone; same on all nodes")
 	f.StringVar(&o.metrics, "metrics-addr", "", "HTTP address for /metrics, /livez, /readyz and /debug/pprof (empty = disabled)")
 	f.StringVar(&o.redis, RedisFlag, "", RedisHelp+"; an address that other machines can reach requires --tls-dir or --insecure")
+	o.etcd.addTo(f)
 	f.StringVar(&o.tlsDir, connect.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; enables encryption, and requires clients to authenticate")
 	f.BoolVar(&o.tlsOptional, OptionalFlag, false, "with --tls-dir: also accept clients and nodes without TLS, while the cluster migrates to TLS")
 	f.BoolVar(&o.insecure, "insecure", false, "without --tls-dir: accept unauthenticated clients without a warning")
@@ -241,12 +243,14 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 	listen := o.useAddresses(members)
 	compact, err := o.compactBytes()
 	mem, memErr := o.divideMemory(availableMemory())
-	if err := cmp.Or(o.checkJoining(members), o.checkSharding(), o.checkTiming(), memErr, err); err != nil {
+	keyspaces, etcdErr := o.etcd.keyspaces(o.requiresTLS(), o.insecure, o.otherProtection())
+	if err := cmp.Or(o.checkJoining(members), o.checkSharding(), o.checkTiming(), memErr, err, etcdErr); err != nil {
 		return server.Config{}, err
 	}
 	return server.Config{
 		Node: env.NodeID(o.id), ClusterName: o.cluster, Version: build.Version(), Members: members, Seeds: o.join,
 		ListenAddress: listen, MetricsAddress: o.metrics, RedisAddress: o.redis, Dir: o.data,
+		Etcd: keyspaces, EtcdProgressInterval: o.etcd.progress,
 		HeartbeatInterval: o.heartbeat, ElectionTimeout: o.election, Logger: logger,
 		Join: len(o.join) > 0 && !o.rejoin, Rejoin: o.rejoin,
 		Partitions: o.partitions, Replicas: o.replicas, SettingsGiven: o.settingsGiven, KeyTags: o.keyTags, Zone: o.zone, Weight: o.weight, DeadAfter: o.deadAfter,

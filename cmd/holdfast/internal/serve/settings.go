@@ -44,11 +44,17 @@ func (o *options) checkNode(members map[env.NodeID]string) error {
 }
 
 func (o *options) checkRedis() error {
-	next := LoopbackOnly
-	if o.tlsDir == "" {
-		next += ", or --tls-dir, or --insecure to accept unauthenticated clients"
+	return CheckRedis(o.redis, o.requiresTLS(), o.insecure, LoopbackOnly+o.otherProtection())
+}
+
+func (o *options) requiresTLS() bool { return o.tlsDir != "" && !o.tlsOptional }
+
+// otherProtection continues the advice to use a loopback address.
+func (o *options) otherProtection() string {
+	if o.tlsDir != "" {
+		return ""
 	}
-	return CheckRedis(o.redis, o.tlsDir != "" && !o.tlsOptional, o.insecure, next)
+	return ", or --tls-dir, or --insecure to accept unauthenticated clients"
 }
 
 // LoopbackOnly is the advice for a Redis address that would be exposed without TLS.
