@@ -37,6 +37,17 @@ func serveEtcd(n measure.Node) error {
 	return <-e.Err()
 }
 
+// throughEtcdAPI makes Holdfast serve one keyspace at the addresses for clients, and uses etcd's
+// client.
+func throughEtcdAPI(s measure.Store) measure.Store {
+	command := s.Command
+	return measure.Store{Name: s.Name, Open: openEtcd, Command: func(n measure.Node) []string {
+		listen := "benchmarks=" + n.Clients[n.ID-1]
+		n.Clients = n.Peers
+		return append(command(n), "--etcd-listen", listen)
+	}}
+}
+
 type etcdClient struct{ *clientv3.Client }
 
 func openEtcd(_ context.Context, addresses []string) (measure.Client, error) {
@@ -89,7 +100,7 @@ func (c etcdClient) Shards(ctx context.Context) ([]measure.Shard, error) {
 	}
 	for _, m := range members.Members {
 		if m.ID == status.Leader {
-			leader, err := strconv.Atoi(m.Name)
+			leader, err := strconv.Atoi(strings.TrimPrefix(m.Name, "node-"))
 			return []measure.Shard{{Key: measure.Key(0), Leader: leader}}, err
 		}
 	}

@@ -19,6 +19,7 @@ func All(program string) []measure.Store {
 		holdfast("holdfast-1", program, 1),
 		holdfast("holdfast-spread", program, 16, "--spread-leaders"),
 		throughStoreService(holdfast("holdfast-grpc", program, 16)),
+		throughEtcdAPI(holdfast("holdfast-etcd", program, 16)),
 		{Name: "etcd", Command: serveCommand("etcd"), Open: openEtcd},
 		{
 			Name: "nats", Command: serveCommand("nats"), Open: openNATS,
