@@ -126,7 +126,8 @@ func newJSONExchange(s *Server, w http.ResponseWriter, r *http.Request) *jsonExc
 	return x
 }
 
-// close interrupts a goroutine that is still reading the request, which must not outlast the handler.
+// close interrupts a goroutine that is still reading the request, because that must not outlast the
+// handler.
 func (x *jsonExchange) close() {
 	x.closed.Store(true)
 	if !x.reading.TryLock() {

@@ -177,8 +177,8 @@ func (p *Port) Client(ctx context.Context) PortClient {
 	return client
 }
 
-// Origin returns the origin of a call. Unless the caller is anonymous, its connection counts as that
-// of a client from now on, and ok is false if there are too many of those.
+// Origin returns the origin of a call. Unless the caller is anonymous, its connection counts as a
+// client's from now on, and ok is false if there are too many of those.
 func (p *Port) Origin(ctx context.Context, caller service.Caller, anonymous bool) (from service.Origin, ok bool) {
 	from = service.Origin{Caller: caller, Admission: &p.Admission, Conn: connOf(ctx)}
 	if d := p.cfg.Diversion; d != nil {

@@ -32,8 +32,8 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	if c.Kind.IsTxn() {
 		dst = appendTxn(dst, c.Txn)
 	}
-	if p := c.Keyspace; p != nil {
-		dst = canon.AppendString(canon.AppendString(dst, p.Name), p.Request)
+	if c.Keyspace != nil && c.Kind.spec().keyspace {
+		dst = canon.AppendString(canon.AppendString(dst, c.Keyspace.Name), c.Keyspace.Request)
 	}
 	return dst
 }

@@ -30,7 +30,7 @@ func TestEveryOperationHasARow(t *testing.T) {
 func TestOnlyCommandsWithARowAreDecoded(t *testing.T) {
 	for n := range math.MaxUint8 + 1 {
 		kind := CommandKind(n)
-		_, err := DecodeCommand(AppendCommand(nil, &Command{Kind: kind, Txn: &TxnPart{}}))
+		_, err := DecodeCommand(AppendCommand(nil, &Command{Kind: kind, Txn: &TxnPart{}, Keyspace: &KeyspacePart{}}))
 		require.Equal(t, kind.valid(), err == nil, "%v", kind)
 		if row := kind.spec(); kind.valid() {
 			require.NotEmpty(t, row.name, "command %d", n)

@@ -2,11 +2,11 @@
 // deterministic: it returns the queries to execute and the responses to send, and a shell does
 // that. The shell is package etcd, or a simulated client.
 //
-// A node has one Hub for each keyspace. While there are watches, the hub keeps one query for changes
-// waiting at the leader, and remembers the newest events in a window. A watch that has seen all of
-// them is idle, and the hub wakes it when a change matches. A Stream produces a response only when
-// its shell asks for one. A watch that has fallen behind the window reads the history by itself, so
-// a client that does not read costs no memory beyond its last response.
+// A node has one Hub for each keyspace. While there are watches, the hub keeps one query for
+// changes waiting at the leader, and remembers the newest events in a window. A watch that has seen
+// all of them is idle, and the hub wakes it when a change matches. A Stream produces a response
+// only when its shell asks for one. A watch that has fallen behind the window reads the history by
+// itself, so a client that does not read costs no memory beyond its last response.
 //
 // # Invariants
 //
