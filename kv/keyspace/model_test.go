@@ -1,0 +1,213 @@
+package keyspace_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/storage/memory"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+)
+
+// Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and
+// sweeps leave no garbage (ETCD-1 to ETCD-4). Method: random requests to two keyspaces, one of
+// whose names begins with the other.
+func TestKeyspacesFollowTheModel(t *testing.T) {
+	seeds := uint64(200)
+	if testing.Short() {
+		seeds = 20
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := newModelRun(t, seed)
+			for range 400 {
+				r.step()
+				if k := r.spaces[r.IntN(2)]; r.IntN(r.batchSize) == 0 {
+					r.checkQuery(k)
+					r.checkChanges(k)
+				}
+			}
+			for _, k := range r.spaces {
+				r.checkSwept(k)
+			}
+		})
+	}
+}
+
+// modelRun gives the same requests to a Set and to the models of its keyspaces.
+type modelRun struct {
+	*rand.Rand
+	t      *testing.T
+	engine env.Engine
+	batch  env.Batch
+	set    *keyspace.Set
+	now    keyspace.Now
+	spaces []modelSpace
+	// batchSize is the mean number of commands in a batch.
+	batchSize int
+}
+
+type modelSpace struct {
+	etcdmodel.Generator
+	name []byte
+}
+
+const modelPrefix = "k"
+
+func newModelRun(t *testing.T, seed uint64) *modelRun {
+	engine, err := memory.Open(netsim.NewDisk(1, netsim.DiskConfig{}), "engine", memory.Options{})
+	require.NoError(t, err)
+	r := &modelRun{
+		Rand: rand.New(rand.NewPCG(seed, 0)), t: t, engine: engine, batch: engine.NewBatch(),
+		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5),
+	}
+	for _, name := range []string{"a", "ab"} {
+		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.New(r.now.Margin)}, []byte(name)})
+	}
+	r.endBatch()
+	return r
+}
+
+func (r *modelRun) endBatch() {
+	require.NoError(r.t, r.engine.Apply(r.batch))
+	r.batch = r.engine.NewBatch()
+	if r.set != nil && r.IntN(10) != 0 {
+		r.set.EndBatch()
+		return
+	}
+	var err error
+	r.set, err = keyspace.Open(r.engine, []byte(modelPrefix))
+	require.NoError(r.t, err)
+}
+
+func (r *modelRun) encode(m proto.Message) []byte {
+	encoded, err := proto.Marshal(m)
+	require.NoError(r.t, err)
+	return encoded
+}
+
+func (r *modelRun) decode(encoded []byte, err error) *etcdpb.Reply {
+	require.NoError(r.t, err)
+	reply := &etcdpb.Reply{}
+	require.NoError(r.t, proto.Unmarshal(encoded, reply))
+	return reply
+}
+
+func (r *modelRun) requireEqual(request, want, got proto.Message) {
+	r.t.Helper()
+	if !proto.Equal(want, got) {
+		r.t.Fatalf("request: %v\nwant: %v\ngot:  %v", request, want, got)
+	}
+}
+
+// step applies a command, or advances the time.
+func (r *modelRun) step() {
+	if k := r.spaces[r.IntN(4)/3]; r.IntN(8) != 0 {
+		r.apply(k, k.Command())
+	} else {
+		r.advance(time.Duration(r.Int64N(int64(time.Second))), 1<<r.IntN(6))
+	}
+}
+
+func (r *modelRun) apply(k modelSpace, c *etcdpb.Command) {
+	r.requireEqual(c, k.Model.Apply(c), r.decode(r.set.Apply(k.name, r.encode(c), r.now, r.batch)))
+}
+
+func (r *modelRun) advance(elapsed time.Duration, budget int) {
+	r.now.Lease += elapsed
+	require.NoError(r.t, r.set.Advance(r.now, budget, r.batch))
+	for _, k := range r.spaces {
+		k.Model.Advance(r.now.Lease, budget)
+	}
+}
+
+func (r *modelRun) query(k modelSpace, q *etcdpb.Query) *etcdpb.Reply {
+	r.endBatch()
+	encoded, _, err := r.set.Query(k.name, r.encode(q), r.now)
+	return r.decode(encoded, err)
+}
+
+// checkQuery checks a random query. The keyspace changes between the pages of a range.
+func (r *modelRun) checkQuery(k modelSpace) {
+	q := k.Query()
+	want := k.Model.Query(q)
+	if q.Page == nil {
+		r.requireEqual(q, want, r.query(k, q))
+		return
+	}
+	cursor := keyspace.NewCursor(q.Page)
+	for !cursor.Done() {
+		page := &etcdpb.Query{Page: cursor.Page(), PageSize: q.PageSize}
+		reply := r.query(k, page)
+		if expected := k.Model.Query(page); reply.Failure != 0 || expected.Failure != 0 {
+			r.requireEqual(page, expected, reply)
+			return
+		}
+		cursor.Add(reply.Revision, reply.Op.ResponseRange, reply.NextKey)
+		r.step()
+	}
+	r.requireEqual(q, want.Op.GetResponseRange(), cursor.Response())
+}
+
+// checkChanges reads the history in pages. Below the compacted revision it may be gone, but it must
+// not be wrong.
+func (r *modelRun) checkChanges(k modelSpace) {
+	w := k.Watch()
+	w.Filters, w.StartRevision = nil, max(w.StartRevision-r.Int64N(2)*r.Int64N(20), 1)
+	got := &etcdpb.Reply{Next: &etcdpb.Position{Revision: w.StartRevision}}
+	for got.Next.Revision <= k.Model.Revision() {
+		changes := &etcdpb.ChangesRequest{From: got.Next, Key: w.Key, RangeEnd: w.RangeEnd, PrevKv: w.PrevKv}
+		reply := r.query(k, &etcdpb.Query{Changes: changes, PageSize: r.Uint32N(8)})
+		if reply.Failure == etcdpb.Failure_COMPACTED && got.Next.Revision < k.Model.FirstWatchable() {
+			return
+		}
+		require.Zero(r.t, reply.Failure)
+		got.Events, got.Next = append(got.Events, reply.Events...), reply.Next
+	}
+	r.requireEqual(w, &etcdpb.Reply{Events: k.Model.Events(w, w.StartRevision, k.Model.Revision()), Next: got.Next}, got)
+}
+
+// checkSwept compacts the whole history, and then counts what is left.
+func (r *modelRun) checkSwept(k modelSpace) {
+	// The changes at the compacted revision stay, so that revision only adds a key.
+	r.apply(k, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: fmt.Append(nil, k.Model.Revision())}}})
+	r.apply(k, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
+	for rounds := 0; r.set.Due() < r.now.Lease+time.Hour; rounds++ {
+		require.Less(r.t, rounds, 1000, "the sweeps do not end")
+		r.advance(time.Second, 4)
+	}
+	if k.Model.FirstWatchable() < k.Model.Revision() { // a lease has expired meanwhile
+		r.checkSwept(k)
+		return
+	}
+	revision := k.Model.Revision()
+	want := &etcdpb.Summary{Name: string(k.name), Revision: revision, Compacted: revision, Leases: int64(len(k.Model.Leases()))}
+	// There is the state, two records for each lease and key, and one for each key of a lease.
+	records := 1 + 2*want.Leases
+	all := &etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}
+	kvs := k.Model.Query(all).Op.ResponseRange.Kvs
+	for _, kv := range kvs {
+		want.Keys, want.Bytes, records = want.Keys+1, want.Bytes+int64(len(kv.Key)+len(kv.Value)), records+2
+		if kv.Lease != 0 {
+			records++
+		}
+	}
+	r.requireEqual(all, &etcdpb.RangeResponse{Kvs: kvs, Count: want.Keys}, r.query(k, all).Op.ResponseRange)
+	r.requireEqual(nil, want, r.query(k, &etcdpb.Query{Summary: true}).Summaries[0])
+	var found []string
+	prefix := modelPrefix + string(k.name)
+	require.NoError(r.t, r.engine.Scan([]byte(prefix+"\x00"), []byte(prefix+"\x01"), func(key, value []byte) bool {
+		require.NoError(r.t, keyspace.CheckRecord(key[len(modelPrefix):], value))
+		found = append(found, fmt.Sprintf("%q", key))
+		return true
+	}))
+	require.Len(r.t, found, int(records))
+}

@@ -1,0 +1,217 @@
+package etcdmodel
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+)
+
+// Model is the state of a keyspace. The messages that it returns share memory with it, and must not
+// be modified.
+type Model struct {
+	// history has an element for each revision. The one for revision 0 is unused.
+	history []revision
+	// compacted is -1 before the first compaction. dropped is the revision of the last drop.
+	compacted, dropped int64
+	leases             map[int64]lease
+	// now is the lease time, and margin is added to it when a TTL starts.
+	now, margin time.Duration
+}
+
+// revision has all keys as they were at a revision, and the changes that it made.
+type revision struct {
+	keys   map[string]*etcdpb.KeyValue
+	events []*etcdpb.Event
+}
+
+// lease has a TTL in seconds, and a deadline in milliseconds of lease time.
+type lease struct{ ttl, deadline int64 }
+
+// New returns an empty keyspace at revision 1. A lease lasts margin longer than its TTL.
+func New(margin time.Duration) *Model {
+	return &Model{history: make([]revision, 2), compacted: -1, leases: map[int64]lease{}, margin: margin}
+}
+
+// Clone returns a copy that later commands do not change.
+func (m *Model) Clone() *Model {
+	c := *m
+	c.history, c.leases = slices.Clip(m.history), maps.Clone(m.leases)
+	return &c
+}
+
+// Revision returns the current revision.
+func (m *Model) Revision() int64 { return int64(len(m.history)) - 1 }
+
+// Dropped returns the revision of the last drop, which has no events, or 0.
+func (m *Model) Dropped() int64 { return m.dropped }
+
+// FirstWatchable returns the first revision at which a new watch may start.
+func (m *Model) FirstWatchable() int64 {
+	if m.dropped != 0 {
+		return max(m.compacted, m.dropped+1)
+	}
+	return max(m.compacted, 0)
+}
+
+// Leases returns the IDs of the leases, in the order in which they expire.
+func (m *Model) Leases() []int64 {
+	return slices.SortedFunc(maps.Keys(m.leases), func(a, b int64) int {
+		return cmp.Or(cmp.Compare(m.leases[a].deadline, m.leases[b].deadline), cmp.Compare(uint64(a), uint64(b)))
+	})
+}
+
+// Events returns what a watch receives for the revisions from first to last, whether or not they
+// are compacted. The start revision of the request is ignored.
+func (m *Model) Events(req *etcdpb.WatchCreateRequest, first, last int64) (events []*etcdpb.Event) {
+	for r := max(first, 1); r <= min(last, m.Revision()); r++ {
+		for _, e := range m.history[r].events {
+			filter := etcdpb.WatchCreateRequest_NOPUT
+			if e.Type == etcdpb.Event_DELETE {
+				filter = etcdpb.WatchCreateRequest_NODELETE
+			}
+			if !req.PrevKv {
+				e = &etcdpb.Event{Type: e.Type, Kv: e.Kv}
+			}
+			if selects(req.Key, req.RangeEnd, e.Kv.Key) && !slices.Contains(req.Filters, filter) {
+				events = append(events, e)
+			}
+		}
+	}
+	return events
+}
+
+// Apply executes a command.
+func (m *Model) Apply(c *etcdpb.Command) *etcdpb.Reply {
+	reply := &etcdpb.Reply{}
+	switch {
+	case c.Op != nil:
+		reply.Op, reply.Failure = m.execute(c.Op)
+	case c.Compact != nil:
+		reply.Failure = m.compact(c.Compact.Revision)
+	case c.Grant != nil:
+		if reply.Failure = m.checkGrant(c.Grant); reply.Failure == etcdpb.Failure_SUCCESS {
+			reply.Leases = append(reply.Leases, m.startTTL(c.Grant.ID, max(c.Grant.TTL, 2)))
+		}
+	case c.Revoke != nil:
+		reply.Failure = m.revoke(c.Revoke.ID)
+	case len(c.Renew) > 0:
+		for _, id := range c.Renew {
+			resp := &etcdpb.LeaseResponse{ID: int64(id)}
+			if l, exists := m.leases[resp.ID]; exists {
+				resp = m.startTTL(resp.ID, l.ttl)
+			}
+			reply.Leases = append(reply.Leases, resp)
+		}
+	case c.Drop:
+		m.history = append(m.history, revision{})
+		m.compacted, m.dropped = m.Revision(), m.Revision()
+		clear(m.leases)
+	default:
+		reply.Failure = etcdpb.Failure_MALFORMED
+	}
+	reply.Revision = m.Revision()
+	return reply
+}
+
+// Query answers a query for a transaction or for leases. It answers one for a page with the whole
+// range, sorted as requested. For the history, see Events.
+func (m *Model) Query(q *etcdpb.Query) *etcdpb.Reply {
+	reply := &etcdpb.Reply{Revision: m.Revision(), Compacted: m.FirstWatchable()}
+	switch {
+	case q.Page != nil:
+		if reply.Failure = m.checkRevision(max(q.Page.Revision, 0)); reply.Failure == etcdpb.Failure_SUCCESS {
+			reply.Op = &etcdpb.ResponseOp{ResponseRange: m.begin().read(q.Page)}
+		}
+	case q.Txn != nil:
+		reply.Op, reply.Failure = m.execute(&etcdpb.RequestOp{RequestTxn: q.Txn})
+	case q.Lease != nil:
+		reply.Leases = append(reply.Leases, m.timeToLive(q.Lease))
+	case q.Leases:
+		for _, id := range m.Leases() {
+			reply.Leases = append(reply.Leases, &etcdpb.LeaseResponse{ID: id})
+		}
+	}
+	return reply
+}
+
+// Advance sets the lease time. It expires the leases that are due, until that has deleted budget
+// leases and keys, and returns their IDs.
+func (m *Model) Advance(now time.Duration, budget int) (expired []int64) {
+	m.now = now
+	for _, id := range m.Leases() {
+		if budget > 0 && m.leases[id].deadline <= now.Milliseconds() {
+			budget -= 1 + len(m.keysOf(id))
+			m.revoke(id)
+			expired = append(expired, id)
+		}
+	}
+	return expired
+}
+
+func (m *Model) compact(revision int64) etcdpb.Failure {
+	switch {
+	case revision <= m.compacted:
+		return etcdpb.Failure_COMPACTED
+	case revision > m.Revision():
+		return etcdpb.Failure_FUTURE_REVISION
+	}
+	m.compacted = revision
+	return etcdpb.Failure_SUCCESS
+}
+
+func (m *Model) checkGrant(req *etcdpb.LeaseGrantRequest) etcdpb.Failure {
+	switch _, exists := m.leases[req.ID]; {
+	case req.ID == 0:
+		return etcdpb.Failure_LEASE_NOT_FOUND
+	case req.TTL > 9e9:
+		return etcdpb.Failure_LEASE_TTL_TOO_LARGE
+	case exists:
+		return etcdpb.Failure_LEASE_EXISTS
+	}
+	return etcdpb.Failure_SUCCESS
+}
+
+// ttlStart returns the millisecond from which a TTL that starts now counts.
+func (m *Model) ttlStart() int64 { return (m.now + m.margin).Milliseconds() + 1 }
+
+func (m *Model) startTTL(id, ttl int64) *etcdpb.LeaseResponse {
+	m.leases[id] = lease{ttl: ttl, deadline: m.ttlStart() + 1000*ttl}
+	return &etcdpb.LeaseResponse{ID: id, TTL: ttl}
+}
+
+func (m *Model) keysOf(id int64) (keys [][]byte) {
+	for _, kv := range m.history[m.Revision()].find([]byte{0}, []byte{0}) {
+		if kv.Lease == id {
+			keys = append(keys, kv.Key)
+		}
+	}
+	return keys
+}
+
+func (m *Model) revoke(id int64) etcdpb.Failure {
+	if _, exists := m.leases[id]; !exists {
+		return etcdpb.Failure_LEASE_NOT_FOUND
+	}
+	t := m.begin()
+	for _, key := range m.keysOf(id) {
+		t.delete(&etcdpb.DeleteRangeRequest{Key: key})
+	}
+	t.commit()
+	delete(m.leases, id)
+	return etcdpb.Failure_SUCCESS
+}
+
+func (m *Model) timeToLive(req *etcdpb.LeaseRequest) *etcdpb.LeaseResponse {
+	l, exists := m.leases[req.ID]
+	if !exists {
+		return &etcdpb.LeaseResponse{ID: req.ID, TTL: -1}
+	}
+	resp := &etcdpb.LeaseResponse{ID: req.ID, GrantedTTL: l.ttl, TTL: max(l.deadline-m.ttlStart()-1, 0) / 1000}
+	if req.Keys {
+		resp.Keys = m.keysOf(req.ID)
+	}
+	return resp
+}
