@@ -15,8 +15,9 @@ type txn struct {
 	// outcomes are the results of the comparisons of the transactions that are still to be
 	// executed, in that order.
 	outcomes []bool
+	changes int
 	// The remaining fields count against the limits.
-	changes, examined, result int
+	deleted, examined, result int
 }
 
 func (k *space) begin() *txn { return &txn{space: k, base: k.revision} }
@@ -237,7 +238,8 @@ func (t *txn) put(req *etcdpb.PutRequest) (*etcdpb.PutResponse, error) {
 func (t *txn) deleteRange(req *etcdpb.DeleteRangeRequest) (*etcdpb.DeleteRangeResponse, error) {
 	resp := &etcdpb.DeleteRangeResponse{}
 	err := t.eachKey(req.Key, req.RangeEnd, func(key []byte, h head) error {
-		if t.changes >= t.limits.Deleted {
+		t.deleted++
+		if t.deleted > t.limits.Deleted {
 			return failure(etcdpb.Failure_TOO_MANY_KEYS)
 		}
 		if req.PrevKv {
