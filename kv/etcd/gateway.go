@@ -85,12 +85,16 @@ func (s *Server) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 		err = status.Error(codes.PermissionDenied, "requests from web pages are not served")
 	case r.Method != http.MethodPost:
 		err = status.Error(codes.Unimplemented, "Method Not Allowed")
+	case m.refusal != "":
+		err = m.refuse()
 	case m.unary != nil:
 		err = x.serveUnary(ctx, m)
 	default:
 		// An error means that the connection is closed, which the next read or write reports.
 		_, _ = x.control.EnableFullDuplex(), x.control.SetReadDeadline(time.Time{})
-		err = s.serveStream(ctx, m, x)
+		if err = s.serveStream(ctx, m, x); err == nil {
+			x.beginStream()
+		}
 	}
 	if err != nil {
 		x.fail(err, m.stream != nil)
@@ -216,12 +220,28 @@ func (x *jsonExchange) SendMsg(m any) error {
 		return err
 	}
 	text.WriteString("}\n")
-	x.w.Header().Set("Content-Type", "application/json")
-	x.responded = true
+	x.beginStream()
 	if _, err := x.w.Write(text.Bytes()); err != nil {
 		return err
 	}
 	return x.control.Flush()
+}
+
+// beginStream writes the status line of a stream, unless that has happened.
+func (x *jsonExchange) beginStream() {
+	if !x.responded {
+		x.responded = true
+		x.closeIfUnread()
+		writeJSON(x.w, http.StatusOK, nil)
+	}
+}
+
+// closeIfUnread keeps the connection from being reused if the request may still be arriving. With
+// full duplex, package http does not skip the rest of a request.
+func (x *jsonExchange) closeIfUnread() {
+	if !x.complete.Load() {
+		x.w.Header().Set("Connection", "close")
+	}
 }
 
 // fail ends the response with an error. Clients read its text from "message" or, if they were
@@ -240,6 +260,7 @@ func (x *jsonExchange) fail(err error, stream bool) {
 	if !known {
 		code = http.StatusInternalServerError
 	}
+	x.closeIfUnread()
 	writeJSON(x.w, code, text)
 }
 

@@ -137,6 +137,8 @@ func (p *Port) dispatch(raw net.Conn, listener int) error {
 	if string(first) == preface {
 		return p.toGRPC.offer(c)
 	}
+	// The kernel's timeout would also end the connection of a paused client whose buffer is full.
+	dial.SetUserTimeout(connFrom(raw.RemoteAddr()).Conn, 0)
 	return p.toHTTP.offer(c)
 }
 
