@@ -123,6 +123,16 @@ var settingRows = map[string]func(*settingTest){
 		t.RedisTimeout = 600 * time.Millisecond
 		t.withRedis().expect(reaches{"redis.cfg.Timeout": t.RedisTimeout, "redis.store.cfg.AttemptTimeout": 200 * time.Millisecond})
 	},
+	"Etcd": func(t *settingTest) {
+		t.Etcd = []Keyspace{{Name: "a", Address: t.reservedAddress()}, {Name: "b", Address: t.reservedAddress(), URL: "http://b:1"}}
+		s := t.start()
+		require.Equal(t, []string{t.Etcd[0].Address, t.Etcd[1].Address}, []string{s.EtcdAddr("a"), s.EtcdAddr("b")})
+		require.Equal(t, []string{"http://" + t.Etcd[0].Address, "http://b:1"}, []string{s.keyspaces[0].URL, s.keyspaces[1].URL})
+	},
+	"EtcdProgressInterval": func(t *settingTest) {
+		t.Etcd, t.EtcdProgressInterval = []Keyspace{{Name: "a", Address: t.reservedAddress()}}, time.Second
+		t.expect(reaches{"etcd.cfg.ProgressInterval": time.Second})
+	},
 	"MetricsAddress": func(t *settingTest) {
 		t.MetricsAddress = t.reservedAddress()
 		require.Equal(t, t.MetricsAddress, t.start().MetricsAddr())

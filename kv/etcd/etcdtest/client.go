@@ -1,0 +1,153 @@
+package etcdtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+)
+
+// Method is a method under its name in gRPC and its path in the JSON gateway.
+type Method struct{ Name, Path string }
+
+// The methods that tests call.
+var (
+	Range        = Method{"KV/Range", "kv/range"}
+	RangeStream  = Method{"KV/RangeStream", ""}
+	Put          = Method{"KV/Put", "kv/put"}
+	DeleteRange  = Method{"KV/DeleteRange", "kv/deleterange"}
+	Txn          = Method{"KV/Txn", "kv/txn"}
+	Compact      = Method{"KV/Compact", "kv/compaction"}
+	Watch        = Method{"Watch/Watch", "watch"}
+	Grant        = Method{"Lease/LeaseGrant", "lease/grant"}
+	Revoke       = Method{"Lease/LeaseRevoke", "lease/revoke"}
+	KeepAlive    = Method{"Lease/LeaseKeepAlive", "lease/keepalive"}
+	TimeToLive   = Method{"Lease/LeaseTimeToLive", "lease/timetolive"}
+	Leases       = Method{"Lease/LeaseLeases", "lease/leases"}
+	MemberList   = Method{"Cluster/MemberList", "cluster/member/list"}
+	Status       = Method{"Maintenance/Status", "maintenance/status"}
+	Authenticate = Method{"Auth/Authenticate", "auth/authenticate"}
+)
+
+// Client is a client of one port. Its errors are gRPC statuses with either protocol, and it never
+// repeats a request. Copies share the connections.
+type Client struct {
+	// JSON selects the gateway. Token is sent with each call unless it is empty.
+	JSON  bool
+	Token string
+
+	address string
+	conn    *grpc.ClientConn
+	http    *http.Client
+}
+
+// Dial returns a client. open connects to the address, and performs any TLS handshake.
+func Dial(address string, open dial.Func) (Client, error) {
+	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithContextDialer(open),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return open(ctx, address) }}
+	return Client{address: address, conn: conn, http: &http.Client{Transport: transport}}, err
+}
+
+// Close closes the connections.
+func (c Client) Close() {
+	_ = c.conn.Close() // it only fails if it is closed already
+	c.http.CloseIdleConnections()
+}
+
+// Call sends a request, and receives the first response.
+func (c Client) Call(ctx context.Context, m Method, req, resp proto.Message) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	next, err := c.Open(ctx, m, req)
+	if err != nil {
+		return err
+	}
+	return next(resp)
+}
+
+// Open sends requests, and returns the function that receives the next response. The call lasts
+// until ctx ends.
+func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (next func(resp proto.Message) error, err error) {
+	if c.JSON {
+		return c.post(ctx, m, requests)
+	}
+	if c.Token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "token", c.Token)
+	}
+	s, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/etcdserverpb."+m.Name)
+	if err != nil {
+		return nil, err
+	}
+	for _, req := range requests {
+		if err := s.SendMsg(req); err != nil && err != io.EOF { // the response has the reason for EOF
+			return nil, err
+		}
+	}
+	return func(resp proto.Message) error { return s.RecvMsg(resp) }, s.CloseSend()
+}
+
+// jsonError is the body of a failed call, or the last message of a stream.
+type jsonError struct {
+	Code    codes.Code
+	Message string
+}
+
+func (c Client) post(ctx context.Context, m Method, requests []proto.Message) (func(proto.Message) error, error) {
+	var body bytes.Buffer
+	for _, req := range requests {
+		body.WriteString(protojson.Format(req))
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.address+"/v3/"+m.Path, &body)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Authorization", c.Token)
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, status.Error(codes.Unavailable, err.Error())
+	}
+	context.AfterFunc(ctx, func() { _ = resp.Body.Close() })
+	decoder := json.NewDecoder(resp.Body)
+	return func(into proto.Message) error {
+		var text json.RawMessage
+		if err := decoder.Decode(&text); errors.Is(err, io.EOF) {
+			return io.EOF
+		} else if err != nil {
+			return status.Error(codes.Unavailable, err.Error())
+		}
+		var message struct {
+			Result json.RawMessage
+			Error  *jsonError
+		}
+		var err error
+		switch {
+		case m == Watch || m == KeepAlive:
+			err = json.Unmarshal(text, &message)
+		case resp.StatusCode == http.StatusOK:
+			message.Result = text
+		default:
+			err = json.Unmarshal(text, &message.Error)
+		}
+		if err != nil {
+			return err
+		}
+		if message.Error != nil {
+			return status.Error(message.Error.Code, message.Error.Message)
+		}
+		return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(message.Result, into)
+	}, nil
+}
