@@ -1,6 +1,6 @@
-// Package auth authenticates and authorizes the clients of a secure cluster. gRPC clients and Redis
-// clients are subject to the same decisions: packages grpcio and redis only extract credentials
-// from their protocol, and package service classifies the errors of this package for both.
+// Package auth authenticates and authorizes the clients of a secure cluster. The clients of all
+// protocols are subject to the same decisions: packages grpcio, redis and etcd only extract
+// credentials from their protocol, and package service classifies the errors of this package.
 //
 // A client presents a certificate, a token or a password once, which identifies it as a Principal.
 // For each call, batch or command, the node's Guard derives the principal's current Permit from the

@@ -40,6 +40,7 @@ var activities = []struct {
 	{"monitoring", newMonitoring},
 	{"mistakes", newMistakes},
 	{"redis-dialog", newRedisDialog},
+	{"etcd", newEtcdClients},
 	{"cut-off", newCutOff},
 	{"restoration", newRestoration},
 	{"revocation", newRevocation},

@@ -23,6 +23,7 @@ const ClusterName = "in-process"
 const (
 	grpcPort  = 7001
 	redisPort = 6379
+	etcdPort  = 2379
 	httpPort  = 9090
 )
 

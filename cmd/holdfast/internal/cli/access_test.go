@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -21,6 +22,9 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -56,6 +60,22 @@ func startSecure(t *testing.T) *program {
 	return &program{t: t, env: map[string]string{
 		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",
 	}}
+}
+
+// The first screen of the README: `dev` serves etcd's clients by itself.
+func TestDevServesEtcdClients(t *testing.T) {
+	_, _, welcome := startDev(t)
+	address := cmp.Or(regexp.MustCompile(`etcdctl(?: --endpoints (\S+))? put`).FindStringSubmatch(welcome)[1], "127.0.0.1:2379")
+	c, err := etcdtest.Dial(address, dial.TCP)
+	require.NoError(t, err)
+	defer c.Close()
+	resp := &etcdpb.PutResponse{}
+	for resp.Header == nil {
+		if err := c.Call(t.Context(), etcdtest.Put, &etcdpb.PutRequest{Key: []byte("a")}, resp); err != nil {
+			require.ErrorContains(t, err, "Unavailable desc = etcdserver") // on a busy machine it takes too long
+		}
+	}
+	require.Greater(t, resp.Header.Revision, int64(1))
 }
 
 // The first screen of the README: `dev` serves Redis clients and the console by itself.

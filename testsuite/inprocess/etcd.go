@@ -1,0 +1,232 @@
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// OracleEtcd requires that the clients of etcd's API see what package etcdmodel predicts.
+const OracleEtcd = "etcd"
+
+const (
+	// etcdCalls is about how many calls are made until healing.
+	etcdCalls = 150
+	// maxInDoubt is the number of writes with an unknown outcome after which only reads follow.
+	maxInDoubt = 4
+)
+
+func (n *Node) etcdAddress() string { return netip.AddrPortFrom(n.ip, etcdPort).String() }
+
+// etcdClients makes one call at a time on a keyspace, while watches follow it.
+type etcdClients struct {
+	run    *Run
+	random *rand.Rand
+	// clients has a client for each node.
+	clients []etcdtest.Client
+	// worlds are the states that explain all responses so far. It is empty until the keyspace has
+	// proved to be new.
+	worlds  []etcdWorld
+	inDoubt int
+	watches []*etcdWatch
+}
+
+// etcdWorld is a state of the keyspace, with the writes that may still be applied to it.
+type etcdWorld struct {
+	*etcdmodel.Model
+	late []*etcdpb.Command
+}
+
+// newEtcdClients lets all nodes serve a keyspace, in a third of the runs.
+func newEtcdClients(r *Run) *Activity {
+	e := &etcdClients{run: r, random: r.Stream("etcd")}
+	if e.random.IntN(3) != 0 {
+		return nil
+	}
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
+		cfg.Etcd = []server.Keyspace{{Name: "chaos", Address: n.etcdAddress()}}
+	})
+	return &Activity{Attack: e.attack, Finish: e.finish}
+}
+
+// connected calls do while the clients are connected, and the watches run.
+func (e *etcdClients) connected(ctx context.Context, do func()) {
+	e.clients = nil
+	for _, n := range e.run.Cluster.Nodes {
+		c, err := etcdtest.Dial(n.etcdAddress(), e.run.Operator.Dial)
+		if err != nil {
+			panic(fmt.Sprintf("inprocess: %v", err))
+		}
+		defer c.Close()
+		e.clients = append(e.clients, c)
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, w := range e.watches {
+		watching.Go(func() { w.follow(ctx, e.clients) })
+	}
+	do()
+}
+
+func (e *etcdClients) attack(ctx context.Context) {
+	for _, json := range []bool{false, true} {
+		req := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: 2}
+		e.watches = append(e.watches, &etcdWatch{req: req, json: json, random: e.run.Stream(fmt.Sprint("etcd watch ", json))})
+	}
+	e.connected(ctx, func() {
+		for sleep.For(ctx, plan.Between(e.random, 0, 2*e.run.Plan.HealAt/etcdCalls)) {
+			if len(e.worlds) == 0 {
+				e.begin(ctx)
+			} else {
+				e.call(ctx, e.draw())
+			}
+		}
+	})
+}
+
+// begin starts the model if the keyspace is served, and does not come from a restore.
+func (e *etcdClients) begin(ctx context.Context) {
+	resp := &etcdpb.RangeResponse{}
+	if e.send(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, resp) == nil && resp.Header.Revision == 1 {
+		e.worlds = []etcdWorld{{Model: etcdmodel.New(0)}}
+	}
+}
+
+// draw returns a request whose result does not depend on the time.
+func (e *etcdClients) draw() etcdRequest {
+	g := etcdmodel.Generator{Rand: e.random, Model: e.worlds[0].Model}
+	for e.inDoubt < maxInDoubt && e.random.IntN(3) != 0 {
+		c := g.Command()
+		if c.Grant != nil {
+			c.Grant.TTL = max(c.Grant.TTL, 1e6)
+		}
+		if !c.Drop && len(c.Renew) <= 1 {
+			return etcdRequest{command: c}
+		}
+	}
+	return etcdRequest{query: g.Query()}
+}
+
+func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
+	ctx, cancel := context.WithTimeout(ctx, plan.Pick(e.random, e.run.Plan.Settings.OperationTimeout, 10*time.Second))
+	defer cancel()
+	c := plan.Pick(e.random, e.clients...)
+	c.JSON = e.random.IntN(2) == 0
+	// Most failures to connect would otherwise leave a write in doubt.
+	if c.Call(ctx, etcdtest.Status, &etcdpb.Empty{}, &etcdpb.StatusResponse{}) != nil {
+		return status.Error(codes.Unavailable, etcdNoLeader)
+	}
+	return c.Call(ctx, m, req, resp)
+}
+
+// call makes a call, keeps the worlds that explain its result, and reports whether it has one.
+func (e *etcdClients) call(ctx context.Context, req etcdRequest) bool {
+	method, message, resp := req.call()
+	err := e.send(ctx, method, message, resp)
+	failure, executed := etcdFailures[status.Convert(err).Message()]
+	switch text := status.Convert(err).Message(); {
+	case executed:
+	case !slices.Contains([]codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.ResourceExhausted}, status.Code(err)):
+		e.run.Report(verdict.Violationf(OracleEtcd, "error", "%s %v: %v", method.Name, message, err))
+		return false
+	case req.command != nil && text != etcdNoLeader:
+		e.inDoubt++
+		for i := range e.worlds {
+			e.worlds[i].late = append(slices.Clip(e.worlds[i].late), req.command)
+		}
+		return false
+	default:
+		return false
+	}
+	e.run.Count("etcd responses checked", 1)
+	var next []etcdWorld
+	var want proto.Message
+	for _, w := range withLateWrites(e.worlds) {
+		w.Model = w.Clone()
+		reply := req.execute(w.Model)
+		if want = req.response(reply); reply.Failure == failure && (err != nil || proto.Equal(want, withoutVariables(resp))) {
+			next = append(next, w)
+		}
+	}
+	if len(next) == 0 {
+		e.run.Report(verdict.Violationf(OracleEtcd, "response", "%s %v returned %v (%v), and the model %v", method.Name, message, resp, err, want))
+		return false
+	}
+	e.worlds = distinctWorlds(next)
+	return true
+}
+
+// withLateWrites adds the worlds in which some of the late writes are applied now.
+func withLateWrites(worlds []etcdWorld) []etcdWorld {
+	worlds = slices.Clone(worlds)
+	for i := 0; i < len(worlds); i++ {
+		for at, c := range worlds[i].late {
+			w := etcdWorld{worlds[i].Clone(), slices.Delete(slices.Clone(worlds[i].late), at, at+1)}
+			w.Apply(c)
+			worlds = append(worlds, w)
+		}
+	}
+	return worlds
+}
+
+// distinctWorlds removes the worlds that no later call can tell from an earlier one.
+func distinctWorlds(worlds []etcdWorld) []etcdWorld {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(worlds, func(w etcdWorld) bool {
+		all := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}}
+		key := fmt.Sprint(w.late, w.FirstWatchable(), w.Events(all, 2, w.Revision()))
+		for _, id := range slices.Sorted(slices.Values(w.Leases())) {
+			key += fmt.Sprint(id, w.Query(&etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: id}}).Leases[0].GrantedTTL)
+		}
+		defer func() { seen[key] = true }()
+		return seen[key]
+	})
+}
+
+// finish makes a last write, and requires that the watches have received everything up to it.
+func (e *etcdClients) finish(ctx context.Context) (err error) {
+	if len(e.worlds) == 0 {
+		return nil
+	}
+	e.connected(ctx, func() {
+		last := etcdRequest{command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
+		read := etcdRequest{query: &etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}}
+		for done := false; !done && sleep.For(ctx, 100*time.Millisecond); {
+			done = e.call(ctx, read) && (e.inDoubt > maxInDoubt || e.call(ctx, last))
+		}
+		revision := e.worlds[0].Revision()
+		for _, w := range e.watches {
+			for !w.reached(revision) && sleep.For(ctx, 100*time.Millisecond) {
+			}
+		}
+		if ctx.Err() != nil {
+			err = errors.New("the keyspace does not serve its clients, or a watch has not caught up")
+			return
+		}
+		for _, w := range e.watches {
+			if !slices.ContainsFunc(e.worlds, func(world etcdWorld) bool { return w.matches(world.Model) }) {
+				e.run.Report(verdict.Violationf(OracleEtcd, "watch", "a watch (JSON: %v) received %v", w.json, w.spans))
+			}
+		}
+	})
+	return err
+}
