@@ -40,7 +40,7 @@ func (o *etcdOptions) addTo(f *pflag.FlagSet) {
 // keyspaces checks the settings, and returns the keyspaces to serve. The arguments are those of
 // ParseKeyspace.
 func (o *etcdOptions) keyspaces(closed, insecure bool, next string) (all []server.Keyspace, err error) {
-	if o.progress < etcd.MinProgressInterval {
+	if len(o.listen) > 0 && o.progress < etcd.MinProgressInterval {
 		return nil, exit.Usagef("the default is 10m", "--etcd-progress-interval must be at least %v, got %v", etcd.MinProgressInterval, o.progress)
 	}
 	find := func(name string) int {

@@ -20,7 +20,7 @@ func TestMistakesInKeyspaceSettingsAreExplained(t *testing.T) {
 		`keyspace "k8s" twice`:       {listen: append([]string{"k8s=127.0.0.1:2380"}, local...)},
 		"is not NAME=http":           {listen: local, advertise: []string{"k8s=node1:2379"}},
 		"does not serve":             {listen: local, advertise: []string{"pg=http://node1:2379"}},
-		"at least 100ms":             {progress: -time.Minute},
+		"at least 100ms":             {listen: []string{"127.0.0.1:2379"}, progress: -time.Minute},
 	} {
 		o.progress += time.Minute
 		_, err := o.keyspaces(false, false, "")
