@@ -23,6 +23,12 @@ func NameOf(key []byte) string {
 	return name
 }
 
+// IsKey reports whether an Exported.Key belongs to a key, and not to a lease or a revision.
+func IsKey(exported []byte) bool {
+	_, key, ok := splitKey(exported)
+	return ok && key[:1] == kindHead
+}
+
 // Names returns the keyspaces that belong in a backup, in order. It leaves out those that are being
 // loaded, and those to which nothing was ever written.
 func (s *Set) Names() (names []string) {

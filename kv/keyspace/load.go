@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
@@ -42,6 +43,9 @@ func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 	case l.Step == etcdpb.Load_BEGIN && k.load == 0 && !k.vacant():
 		return failure(etcdpb.Failure_NOT_EMPTY)
 	default:
+		if k.load != 0 {
+			k.revision-- // No client has seen it, and a repeated load must end at the same revision.
+		}
 		k.reset(w)
 		k.load = int64(l.Id)
 	}
@@ -62,13 +66,30 @@ func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 // maxRevision bounds loaded revisions, so that none overflows.
 const maxRevision = 1 << 62
 
+// CheckLoaded returns an error if no keyspace can load a record.
+func CheckLoaded(r *etcdpb.Record) error {
+	switch kv, l := r.Kv, r.Lease; {
+	case max(r.Revision, kv.GetModRevision(), kv.GetVersion()) > maxRevision:
+		return fmt.Errorf("revisions and versions must not exceed %d", int64(maxRevision))
+	case l != nil && (l.ID == 0 || l.TTL > maxTTL):
+		return fmt.Errorf("a lease needs an ID, and a TTL of at most %d seconds", int64(maxTTL))
+	case kv == nil:
+	case len(kv.Key) == 0 || len(kv.Key) > MaxKey:
+		return fmt.Errorf("the key %.100q has %d bytes, but must have 1 to %d", kv.Key, len(kv.Key), MaxKey)
+	case len(kv.Value) > MaxRequest:
+		return fmt.Errorf("the value of %.100q has %d bytes, more than %d", kv.Key, len(kv.Value), MaxRequest)
+	case kv.Version <= 0 || kv.CreateRevision <= 0 || kv.ModRevision < kv.CreateRevision:
+		return fmt.Errorf("the key %.100q needs a version, a create_revision, and a mod_revision that is not lower", kv.Key)
+	}
+	return nil
+}
+
 func (k *space) loadRecord(r *etcdpb.Record) error {
-	kv := r.Kv
-	revision := max(r.Revision, kv.GetModRevision())
-	if revision > maxRevision {
+	if CheckLoaded(r) != nil {
 		return failure(etcdpb.Failure_MALFORMED)
 	}
-	if revision > k.revision {
+	kv := r.Kv
+	if revision := max(r.Revision, kv.GetModRevision()); revision > k.revision {
 		// The history is incomplete even at this revision, whose deletions are unknown.
 		k.revision, k.compacted, k.horizon, k.swept = revision, revision, revision+1, position{revision: revision + 1}
 	}
@@ -80,9 +101,6 @@ func (k *space) loadRecord(r *etcdpb.Record) error {
 	}
 	if kv == nil {
 		return nil
-	}
-	if len(kv.Key) == 0 || len(kv.Key) > MaxKey || kv.Version <= 0 || kv.CreateRevision <= 0 || kv.ModRevision < kv.CreateRevision {
-		return failure(etcdpb.Failure_MALFORMED)
 	}
 	if old, err := k.head(kv.Key); err != nil || old.exists() {
 		return err
@@ -129,9 +147,7 @@ func (s *Set) Raise(wall, load uint64, now Now, w Writer) error {
 	w.Set(s.newSpace("").engineKey(kindState), appendNumbers(nil, []*int64{&s.floor}))
 	for _, k := range s.all {
 		err := s.atomically(k, w, func() error {
-			if k.load == 0 || k.load == int64(load) {
-				k.skipTo(Floor(k.revision, wall))
-			}
+			k.skipTo(Floor(k.revision, wall))
 			if k.load != 0 && k.load == int64(load) {
 				k.finishLoad(now)
 			}
