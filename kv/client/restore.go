@@ -68,7 +68,7 @@ func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error)
 	if id == 0 || base == 0 {
 		return nil, r.failure(core.ReasonInvalid, Failed, "", errors.New("a restore needs an id and a base of at least 1"))
 	}
-	if err := r.request(ctx, r.core.Table()); err != nil {
+	if _, err := r.request(ctx, r.core.Table()); err != nil {
 		return nil, err
 	}
 	for _, base := range []uint64{0, versions.Floor(base, time.Now())} { // a base of 0 only checks that every partition can begin
@@ -105,6 +105,17 @@ func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	return r.all(ctx, r.core.Put(ops))
 }
 
+// Keyspace executes a step in loading a keyspace of etcd's API, and is only meant for backups. Its
+// arguments and its result are those of core.KeyspaceWrite. The reply is empty if the restore has
+// already ended in the partition of the keyspace.
+func (r *Restore) Keyspace(ctx context.Context, name, command []byte) (reply []byte, err error) {
+	resp, err := r.request(ctx, r.core.Keyspace(name, command))
+	if len(resp.GetResults()) > 0 {
+		reply = resp.Results[0].GetValue()
+	}
+	return reply, err
+}
+
 // Finish ends the restore, after which the cluster serves clients. Call it once all pairs have been
 // put. After an error, resume the restore with Client.Restore.
 func (r *Restore) Finish(ctx context.Context) error {
@@ -126,7 +137,7 @@ func (r *Restore) all(ctx context.Context, requests []*core.RestoreRequest) erro
 		}
 		calls.Go(func() {
 			defer func() { <-r.slots }()
-			if err := r.request(ctx, q); err != nil {
+			if _, err := r.request(ctx, q); err != nil {
 				once.Do(func() { first = err })
 				cancel()
 			}
@@ -139,8 +150,9 @@ func (r *Restore) all(ctx context.Context, requests []*core.RestoreRequest) erro
 	return first
 }
 
-// request retries a request until it gets a definite response.
-func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
+// request retries a request until it gets a definite response. That is nil if the request is no
+// longer needed.
+func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) (*kvpb.Response, error) {
 	ctx, cancel := r.client.bounded(ctx)
 	defer cancel()
 	last, why := "", errors.New("no response")
@@ -149,27 +161,27 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		address, req, pause, needed := q.Next(r.random)
 		r.mu.Unlock()
 		if !needed {
-			return nil
+			return nil, nil
 		}
 		if !sleep.For(ctx, pause) {
-			return r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last response: %w", context.Cause(ctx), why))
+			return nil, r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last response: %w", context.Cause(ctx), why))
 		}
 		last = address
 		resp, err := r.send(ctx, address, req)
 		switch {
 		case dial.Refused(err):
-			return r.failure(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
+			return nil, r.failure(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
 		case errors.Is(err, dial.ErrPoolClosed), status.Code(err) == codes.Canceled && ctx.Err() == nil:
-			return r.failure(core.ReasonClosed, Unknown, address, ErrClosed)
+			return nil, r.failure(core.ReasonClosed, Unknown, address, ErrClosed)
 		}
 		r.mu.Lock()
 		done, reason, message := q.Answered(resp)
 		r.mu.Unlock()
 		switch {
 		case done && reason == 0:
-			return nil
+			return resp, nil
 		case done:
-			return r.failure(reason, Failed, address, errors.New(message))
+			return nil, r.failure(reason, Failed, address, errors.New(message))
 		case err != nil:
 			why = err
 		default:

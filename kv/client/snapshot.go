@@ -241,6 +241,9 @@ type SnapshotPage struct {
 	// Limit is the maximum number of pairs. If it is 0 or above 1000, the node decides. A page
 	// holds at most about 1 MiB.
 	Limit int
+	// Keyspaces reads the records of the keyspaces of etcd's API instead of the keys. They are only
+	// meant for backups. Prefix, Backward and Since do not apply to them.
+	Keyspaces bool
 }
 
 // transient reports whether the same request may succeed soon, because the connection broke or the
@@ -257,6 +260,9 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	if i < 0 {
 		return nil, false, fmt.Errorf("holdfast: the snapshot has no partition %d", p.Partition)
 	}
+	if p.Keyspaces && !s.parts[i].HasKeyspaces {
+		return nil, false, nil // an older node would return its keys
+	}
 	within := s.client.cfg.RequestTimeout
 	if within <= 0 {
 		within = defaultRequestTimeout
@@ -266,6 +272,7 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	req := &kvpb.Request{
 		Kind: kvpb.RequestKind_SNAPSHOT_SCAN, Partition: p.Partition, Snapshot: s.id, ScanPrefix: p.Prefix, ScanAfter: p.From,
 		ScanBackward: p.Backward, ScanSince: p.Since, ScanLimit: uint32(min(max(p.Limit, 0), 1000)), ScanTtl: s.parts[i].HasTTLs,
+		ScanKeyspaces: p.Keyspaces,
 	}
 	resp, err := s.do(ctx, s.parts[i].Address, req, within)
 	for transient(resp, err) && ctx.Err() == nil {

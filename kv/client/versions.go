@@ -20,7 +20,7 @@ import (
 // read and write all keys.
 func (c *Client) RaiseVersions(ctx context.Context, newest uint64) error {
 	r := c.newRestore(0, "raise versions", "repeat the call, which is safe")
-	if err := r.request(ctx, r.core.Table()); err != nil {
+	if _, err := r.request(ctx, r.core.Table()); err != nil {
 		return err
 	}
 	return r.all(ctx, r.core.RaiseVersions(versions.Floor(newest, time.Now())))

@@ -133,10 +133,7 @@ func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 		if kvop.IsReserved(p.Key) {
 			continue
 		}
-		at := 0
-		if r.table.Partitions > 0 {
-			at = PartitionOf(r.table, p.Key) - 1
-		}
+		at := r.partOf(p.Key)
 		waiting[at] = append(waiting[at], p)
 	}
 	for more := true; more; { // alternate between partitions, which work in parallel
@@ -149,6 +146,20 @@ func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 		}
 	}
 	return all
+}
+
+// Keyspace returns the request that executes a step in loading a keyspace. command is as for
+// KeyspaceWrite, and its load must have the id of the restore.
+func (r *Restorer) Keyspace(name, command []byte) *RestoreRequest {
+	return r.request(r.parts[r.partOf(name)], &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_KEYSPACE, Ops: []*kvpb.Op{{Key: name, Value: command}}})
+}
+
+// partOf returns the position in parts of the partition of a key.
+func (r *Restorer) partOf(key []byte) int {
+	if r.table.Partitions == 0 {
+		return 0
+	}
+	return PartitionOf(r.table, key) - 1
 }
 
 // restoreBatch returns how many pairs go into one request.

@@ -41,6 +41,8 @@ type SnapshotPart struct {
 	Index, Newest uint64
 	// HasTTLs is false if the node is too old to report the TTLs of keys.
 	HasTTLs bool
+	// HasKeyspaces is set if the partition has keyspaces of etcd's API.
+	HasKeyspaces bool
 }
 
 type coordinatedPart struct {
@@ -171,7 +173,7 @@ func (s *SnapshotCoordinator) Answered(c *SnapshotCall, resp *kvpb.Response) {
 	case kvpb.RequestKind_SNAPSHOT_TAKE:
 		if code == kvpb.Code_OK {
 			p.taken, p.Index, p.Newest = true, resp.Index, resp.Newest
-			p.HasTTLs = resp.HasTtls
+			p.HasTTLs, p.HasKeyspaces = resp.HasTtls, resp.HasKeyspaces
 		} else {
 			s.fail(fmt.Sprintf("partition %d: %s", p.Partition, reasonOf(resp)))
 		}
