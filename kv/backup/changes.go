@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"iter"
@@ -18,8 +19,8 @@ var errDiverged = errors.New("the cluster's data has diverged from the previous 
 
 // Changes compares the state of a chain with the newer state of the backup h, which continues it.
 // It returns the keys that are new, changed or deleted, and the TTLs that a reader could not
-// estimate. newer may omit the values of unchanged keys. An error in reading the chain is returned
-// as a ChainError.
+// estimate. newer may omit the values of unchanged keys, except in keyspaces. An error in reading
+// the chain is returned as a ChainError.
 func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[Entry, error] {
 	chain.now = h.Time
 	return func(yield func(Entry, error) bool) {
@@ -47,7 +48,11 @@ func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[E
 				return
 			}
 			known := err == nil && order(&was, &e) == 0
-			switch changed := e.Version > chain.Header.Part(e.Partition).Newest; {
+			changed := e.Version > chain.Header.Part(e.Partition).Newest
+			if e.InKeyspace() { // All of these have the same version.
+				changed = !known || !bytes.Equal(was.Value, e.Value)
+			}
+			switch {
 			case changed:
 				if !yield(e, nil) {
 					return

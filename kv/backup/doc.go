@@ -1,7 +1,7 @@
 // Package backup reads and writes backup files.
 //
-// A backup is a point-in-time copy of all keys with their TTLs, and of the users. It consists of a
-// header, blocks of entries sorted by partition and key, and an end record
+// A backup is a point-in-time copy of all keys with their TTLs, of the keyspaces, and of the users.
+// It consists of a header, blocks of entries sorted by partition and key, and an end record
 // (docs/internals/formats.md). An incremental backup contains only the keys that have changed or
 // been deleted since its parent. It is made by comparing the cluster's keys with the earlier
 // backups, so the cluster needs no history.

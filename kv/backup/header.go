@@ -117,9 +117,9 @@ func (h *Header) Newest() uint64 {
 	return newest
 }
 
-// Part returns the state of a partition, nil if there is none.
+// Part returns the state of a partition, nil if there is none. It ignores KeyspaceBit.
 func (h *Header) Part(partition uint64) *Part {
-	i, found := slices.BinarySearchFunc(h.Parts, partition, func(p Part, n uint64) int { return cmp.Compare(p.Partition, n) })
+	i, found := slices.BinarySearchFunc(h.Parts, partition&^KeyspaceBit, func(p Part, n uint64) int { return cmp.Compare(p.Partition, n) })
 	if !found {
 		return nil
 	}

@@ -217,11 +217,7 @@ func (r *reader) entry() (Entry, error) {
 		return Entry{}, r.damaged("a block with an impossible key")
 	}
 	r.last = e.Key
-	if valued {
-		r.totals.Keys++
-	} else if e.Deleted() {
-		r.totals.Deleted++
-	}
+	r.totals.count(&e)
 	return e, nil
 }
 

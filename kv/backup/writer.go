@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
 const (
 	magic = "HOLDFBAK"
-	// version is the format that is written. Version 2 is the same without the IDs of leases, and
-	// version 1 also lacks TTLs and users.
+	// version is the format that is written. Version 2 is the same without keyspaces and the IDs
+	// of leases, and version 1 also lacks TTLs and users.
 	version = 3
 
 	// blockSize is the size at which a block ends.
@@ -47,7 +49,11 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Entry is a key in a backup.
+// KeyspaceBit is set in the Partition of the entries that are records of keyspaces. They therefore
+// follow all keys, and cannot collide with them.
+const KeyspaceBit = 1 << 63
+
+// Entry is a key in a backup, or a record of a keyspace (keyspace.Exported).
 type Entry struct {
 	Partition uint64
 	Key       []byte
@@ -67,14 +73,28 @@ type Entry struct {
 // Deleted reports whether the key was deleted since the parent.
 func (e *Entry) Deleted() bool { return e.Version == 0 }
 
+// InKeyspace reports whether the entry is a record of a keyspace.
+func (e *Entry) InKeyspace() bool { return e.Partition&KeyspaceBit != 0 }
+
 // Totals are at the end of a backup.
 type Totals struct {
 	// Bytes is the size before the last record.
 	Bytes uint64
-	// Keys counts the entries with a value, and Deleted the deleted keys.
+	// Keys counts the keys with a value, and Deleted the deleted keys, also those of keyspaces.
 	Keys, Deleted uint64
 	// Sum is xxhash64 of these bytes.
 	Sum uint64
+}
+
+// count adds an entry. The leases and revisions of keyspaces do not count as keys.
+func (t *Totals) count(e *Entry) {
+	switch {
+	case e.ttlOnly, e.InKeyspace() && !keyspace.IsKey(e.Key):
+	case e.Deleted():
+		t.Deleted++
+	default:
+		t.Keys++
+	}
 }
 
 // endPayload is the size of Totals in a file.
@@ -180,14 +200,10 @@ func (b *writer) add(e *Entry) error {
 	b.block = binary.AppendUvarint(b.block, uint64(len(e.Key)))
 	b.block = append(b.block, e.Key...)
 	b.block = binary.AppendUvarint(b.block, e.Version)
-	if e.Deleted() {
-		b.totals.Deleted++
+	b.totals.count(e)
+	if e.Deleted() || e.ttlOnly {
 		return nil
 	}
-	if e.ttlOnly {
-		return nil
-	}
-	b.totals.Keys++
 	b.block = binary.AppendUvarint(b.block, uint64(len(e.Value)))
 	b.block = append(b.block, e.Value...)
 	return nil
