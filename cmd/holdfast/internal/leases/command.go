@@ -69,8 +69,9 @@ func (s *commands) each(ctx context.Context, page func(c *cluster, partition uin
 	if s.filter.ttlAbove < 0 {
 		return exit.Usagef("example: --ttl-above 24h", "--ttl-above must not be negative")
 	}
-	return withCluster(ctx, &s.Options, func(c *cluster) error {
-		for _, partition := range c.partitions() {
+	return s.WithCluster(ctx, listing, func(connected *connect.Cluster) error {
+		c := &cluster{connected}
+		for _, partition := range c.Partitions() {
 			err := c.list(ctx, partition, func(leases []*kvpb.LeaseInfo) error {
 				return page(c, partition, slices.DeleteFunc(leases, s.filter.excludes))
 			})
