@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keys"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/locks"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/recovercmd"
@@ -91,6 +92,7 @@ func (a *App) build(extra []*cobra.Command) {
 		certs.Command(a.Streams, &a.format),
 		a.suggesting(cluster.AccessCommand(a.Streams, &a.format, dev.DefaultEndpoints())),
 		a.suggesting(leases.Command(a.Streams, &a.format, dev.DefaultEndpoints())),
+		a.suggesting(keyspaces.Command(a.Streams, &a.format, dev.DefaultEndpoints())),
 	)
 	a.add(groupUse, keys.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
 	a.add(groupUse, dump.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)

@@ -1,0 +1,179 @@
+package keyspaces
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// commands holds what the commands share.
+type commands struct {
+	connect.Options
+	streams *style.Streams
+	format  *style.Format
+}
+
+// Command returns `keyspace` with its subcommands. endpoints is the default of --endpoints.
+func Command(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
+	s := &commands{streams: streams, format: format}
+	c := &cobra.Command{
+		Use:   "keyspace",
+		Short: "List and drop the keyspaces of etcd's API",
+		Long: "List and drop keyspaces, each of which looks like one etcd cluster to its clients. In a secure cluster the commands\n" +
+			"require the certificate of an operator.",
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	for _, sub := range []*cobra.Command{s.listCommand(), s.dropCommand()} {
+		s.AddFlags(sub, endpoints, 10*time.Second, connect.StallTimeoutHelp)
+		c.AddCommand(sub)
+	}
+	return c
+}
+
+// listed is a keyspace in the output of `keyspace list -o json`.
+type listed struct {
+	Name         string `json:"name"`
+	Partition    uint64 `json:"partition"`
+	Revision     int64  `json:"revision"`
+	Compacted    int64  `json:"compacted"`
+	Keys         int64  `json:"keys"`
+	Leases       int64  `json:"leases"`
+	Bytes        int64  `json:"bytes"`
+	HistoryBytes int64  `json:"history_bytes"`
+	Loading      bool   `json:"loading"`
+}
+
+// list returns the keyspace with a name, or all keyspaces in order if name is empty.
+func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
+	const what = "list keyspaces"
+	all := []listed{}
+	err := s.WithCluster(ctx, what, func(c *connect.Cluster) error {
+		for _, partition := range c.Partitions() {
+			if name != "" && partition != 0 && partition != uint64(core.PartitionOf(c.Table, []byte(name))) {
+				continue
+			}
+			resp, err := c.Do(ctx, what, &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Partition: partition})
+			if err != nil {
+				return err
+			}
+			if len(resp.Results) != 1 {
+				return errors.New("a node has sent no list of keyspaces")
+			}
+			reply, err := decodeReply(resp.Results[0].GetValue())
+			if err != nil {
+				return err
+			}
+			for _, k := range reply.Summaries {
+				if name == "" || k.Name == name {
+					all = append(all, listed{k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading})
+				}
+			}
+		}
+		return nil
+	})
+	slices.SortFunc(all, func(a, b listed) int { return cmp.Compare(a.Name, b.Name) })
+	return all, err
+}
+
+func (s *commands) listCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List keyspaces",
+		Long: "List the keyspaces that have been served or written to. SIZE is that of the current keys and values, and HISTORY what\n" +
+			"a compaction can free. A keyspace that is LOADING serves no clients until its import or update has finished. With\n" +
+			"-o raw only the names are printed.",
+		Example: "  holdfast keyspace list",
+		Args:    exit.Args(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			all, err := s.list(c.Context(), "")
+			if err != nil {
+				return err
+			}
+			return s.print(all)
+		},
+	}
+}
+
+func (s *commands) print(all []listed) error {
+	switch {
+	case *s.format == style.JSON:
+		return style.PrintJSON(s.streams.Out, map[string]any{"keyspaces": all})
+	case *s.format == style.Raw:
+		for _, k := range all {
+			s.streams.Data("%s", k.Name)
+		}
+	case len(all) == 0:
+		s.streams.Talk("No keyspaces found.")
+	default:
+		return style.Table(s.streams.Out, "NAME\tPARTITION\tREVISION\tCOMPACTED\tKEYS\tLEASES\tSIZE\tHISTORY\tLOADING", func(row func(cells ...any)) {
+			for _, k := range all {
+				row(k.Name, style.NonZero(k.Partition), k.Revision, style.NonZero(uint64(k.Compacted)), style.Count(k.Keys), style.Count(k.Leases),
+					style.Size(k.Bytes), style.Size(k.HistoryBytes), map[bool]string{true: "yes"}[k.Loading])
+			}
+		})
+	}
+	return nil
+}
+
+func (s *commands) dropCommand() *cobra.Command {
+	var accepted bool
+	c := &cobra.Command{
+		Use:   "drop NAME",
+		Short: "Delete all keys and leases of a keyspace",
+		Long: "Delete all keys and leases of a keyspace, and its history. Its watches end as compacted. The empty keyspace stays in\n" +
+			"the list, because its revision must not go back. Without --accept-data-loss, the command only says what would be\n" +
+			"lost. It exits with 3 if there is no such keyspace.",
+		Example: "  holdfast keyspace drop staging --accept-data-loss",
+		Args:    exit.Args(1, 1),
+		RunE:    func(c *cobra.Command, args []string) error { return s.drop(c.Context(), args[0], accepted) },
+	}
+	c.Flags().BoolVar(&accepted, "accept-data-loss", false, "confirm that the keys and leases are to be deleted")
+	config.Argument(c.Flags(), "accept-data-loss")
+	return c
+}
+
+func (s *commands) drop(ctx context.Context, name string, accepted bool) error {
+	const listHint = "`holdfast keyspace list` shows the keyspaces"
+	if err := keyspace.CheckName(name); err != nil {
+		return exit.Usagef(listHint, "%w", err)
+	}
+	found, err := s.list(ctx, name)
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return exit.With(exit.NotFound, fmt.Errorf("there is no keyspace %s", name), listHint)
+	}
+	k := found[0]
+	contents := style.CountOf(int(k.Keys), "key") + " and " + style.CountOf(int(k.Leases), "lease")
+	if !accepted {
+		return exit.Usagef("to delete them, repeat the command with --accept-data-loss", "keyspace %s has %s (nothing was changed)", name, contents)
+	}
+	err = s.WithClient(func(cl *client.Client) error {
+		_, err := Through(cl).execute(ctx, name, &etcdpb.Command{Drop: true})
+		err = s.ExplainWrite(err, "drop keyspace "+name)
+		if e, is := errors.AsType[*exit.Error](err); is && e.Code == exit.Unknown {
+			e.Next = "`holdfast keyspace list` shows whether it still has keys"
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.streams.Result(*s.format, "Dropped keyspace "+name+" with "+contents+".", k.Keys, map[string]any{"dropped": name, "keys": k.Keys, "leases": k.Leases})
+}

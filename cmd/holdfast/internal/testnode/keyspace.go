@@ -1,0 +1,92 @@
+package testnode
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+)
+
+// Keyspace reaches a keyspace of etcd's API without a listener.
+type Keyspace struct {
+	T      testing.TB
+	Client *client.Client
+	Name   string
+}
+
+// Do sends an etcdpb.Command or an etcdpb.Query, and returns the reply, which may be a failure.
+func (k Keyspace) Do(request proto.Message) *etcdpb.Reply {
+	k.T.Helper()
+	op := client.Op{Kind: core.KeyspaceRead, Key: []byte(k.Name)}
+	if _, is := request.(*etcdpb.Command); is {
+		op.Kind = core.KeyspaceWrite
+	}
+	var err error
+	op.Value, err = proto.Marshal(request)
+	require.NoError(k.T, err)
+	res, err := k.Client.Do(k.T.Context(), op)
+	require.NoError(k.T, err)
+	reply := &etcdpb.Reply{}
+	require.NoError(k.T, proto.Unmarshal(res.Value, reply))
+	return reply
+}
+
+// Must is Do for a request that must succeed.
+func (k Keyspace) Must(request proto.Message) *etcdpb.Reply {
+	k.T.Helper()
+	reply := k.Do(request)
+	require.Equal(k.T, etcdpb.Failure_SUCCESS, reply.Failure)
+	return reply
+}
+
+// Put writes a key, and returns the new revision. lease may be 0.
+func (k Keyspace) Put(key, value string, lease int64) int64 {
+	k.T.Helper()
+	return k.Must(&etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte(key), Value: []byte(value), Lease: lease}}}).Revision
+}
+
+// Grant creates a lease.
+func (k Keyspace) Grant(id, seconds int64) {
+	k.T.Helper()
+	k.Must(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: id, TTL: seconds}})
+}
+
+// Summary describes the keyspace.
+func (k Keyspace) Summary() *etcdpb.Summary {
+	k.T.Helper()
+	return k.Must(&etcdpb.Query{Summary: true}).Summaries[0]
+}
+
+// Contents describes all keys, and all leases under names such as "lease 7".
+func (k Keyspace) Contents() map[string]string {
+	k.T.Helper()
+	all := map[string]string{}
+	for from := []byte{0}; len(from) > 0; {
+		reply := k.Must(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: from, RangeEnd: []byte{0}}})
+		for _, kv := range reply.Op.GetResponseRange().GetKvs() {
+			all[string(kv.Key)] = fmt.Sprintf("%s create=%d mod=%d version=%d lease=%d", kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+		}
+		from = reply.NextKey
+	}
+	for _, l := range k.Must(&etcdpb.Query{Leases: true}).Leases {
+		l = k.Must(&etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: l.ID, Keys: true}}).Leases[0]
+		all[fmt.Sprint("lease ", l.ID)] = fmt.Sprintf("%ds %q", l.GrantedTTL, l.Keys)
+	}
+	return all
+}
+
+// RequireRaised checks that the revision has risen far above an old one, that it has at most 13
+// digits, and that the old one can be neither read nor watched (ETCD-7).
+func (k Keyspace) RequireRaised(old int64) {
+	k.T.Helper()
+	revision := k.Summary().Revision
+	require.Greater(k.T, revision, old+1e8, k.Name)
+	require.Less(k.T, revision, int64(1e13), k.Name)
+	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), Revision: old}}).Failure)
+	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: old + 1}}}).Failure)
+}
