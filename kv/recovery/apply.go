@@ -270,13 +270,18 @@ func (c *conversion) keep(ctx context.Context, g *Group) error {
 	return nil
 }
 
-// adopt makes a partition part of the new cluster, and moves its versions above the old cluster's
-// versions (RECO-7).
+// adopt makes a partition part of the new cluster, and moves its versions and revisions above those
+// of the old cluster (RECO-7).
 func (c *conversion) adopt(m *machine.Machine) error {
 	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
 		return err
 	}
-	return m.RaiseVersions(min(versions.Floor(max(c.newest, m.Newest()), c.at.Now), machine.MaxRestoreBase))
+	// As in a restore, the floor also serves as the time for revisions.
+	floor := min(versions.Floor(max(c.newest, m.Newest()), c.at.Now), machine.MaxRestoreBase)
+	if err := m.RaiseVersions(floor); err != nil {
+		return err
+	}
+	return m.RaiseRevisions(floor)
 }
 
 // findNewest finds the highest version in any of the node's replicas. It is all that is known about

@@ -29,5 +29,5 @@
 //	RECO-6  Apply rejects data that has changed since it was inspected.
 //	RECO-7  Every write in the new cluster gets a higher version than any that the old cluster
 //	        assigned, even in lost entries and lost partitions (package versions). Keys keep their
-//	        versions.
+//	        versions. The same holds for the revisions of keyspaces (ETCD-7).
 package recovery
