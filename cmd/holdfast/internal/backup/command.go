@@ -64,10 +64,10 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create DIR|FILE|-",
 		Short: "Write a point-in-time backup of all keys and users",
-		Long: "Write a point-in-time backup of all keys with their TTLs, and of the users, while the cluster is in use. In a\n" +
-			"directory, each backup is a new file, and is incremental: it has only the changes since the previous backup. A file,\n" +
-			"a pipe or standard output (-) gets a full backup. A directory must exist, or its name must end with a slash.\n" +
-			"Password hashes are included only with an operator's certificate.",
+		Long: "Write a point-in-time backup of all keys with their TTLs, of the keyspaces and of the users, while the cluster is in\n" +
+			"use. In a directory, each backup is a new file, and is incremental: it has only the changes since the previous\n" +
+			"backup. A file, a pipe or standard output (-) gets a full backup. A directory must exist, or its name must end with\n" +
+			"a slash. Password hashes are included only with an operator's certificate.",
 		Example: "  holdfast backup create /var/backups/holdfast/\n" +
 			"  holdfast backup create - | zstd > all.backup.zst",
 		Args: exit.Args(1, 1),

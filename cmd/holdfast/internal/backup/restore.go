@@ -40,13 +40,13 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 		Use:   "restore DIR|FILE|-",
 		Short: "Restore a backup into a new cluster",
 		Long: "Restore a backup into a new, empty cluster, which may have different nodes and a different number of partitions.\n" +
-			"Keys get the TTLs that they had left, and users get their permissions and credentials. The whole backup is verified\n" +
-			"before anything is written. The cluster rejects other clients until the restore has finished. Repeat the command to\n" +
-			"resume an interrupted restore.\n\n" +
+			"Keys get the TTLs that they had left, keyspaces their keys and leases, and users their permissions and credentials.\n" +
+			"The whole backup is verified before anything is written. The cluster rejects other clients until the restore has\n" +
+			"finished. Repeat the command to resume an interrupted restore.\n\n" +
 			"With --update, the cluster may also be one that was restored from an earlier backup of the same cluster. It then\n" +
 			"receives the writes and deletes since that backup, which overwrite its own changes to those keys. If some of the\n" +
 			"backups in between are missing, the cluster is made equal to the backup, and keys that only the cluster has are\n" +
-			"deleted.",
+			"deleted. Each keyspace of the backup replaces the one with its name.",
 		Example: "  holdfast backup restore /var/backups/holdfast\n" +
 			"  holdfast backup restore /var/backups/holdfast --at 2006-01-02T15:04:05Z     # the newest one at this time\n" +
 			"  zstd -dc all.backup.zst | holdfast backup restore -",
@@ -75,6 +75,10 @@ type restored struct {
 	// Updated is set if the cluster had an earlier backup. Keys then counts only the keys that
 	// changed.
 	Updated bool `json:"updated,omitempty"`
+	// Keyspaces counts the keyspaces that were restored or replaced, and KeyspaceKeys their keys,
+	// which Keys and Bytes do not include.
+	Keyspaces    int `json:"keyspaces,omitempty"`
+	KeyspaceKeys int `json:"keyspace_keys,omitempty"`
 	// Users counts the names in the cluster's list, if that was restored.
 	Users    int      `json:"users,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
@@ -124,11 +128,11 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 	case r.result.Before:
 		s.streams.Data("the cluster already has this backup: nothing was changed")
 	case r.result.Updated:
-		s.streams.Data("updated %s", style.CountOf(r.result.Keys, "key"))
+		s.streams.Data("updated %s%s", style.CountOf(r.result.Keys, "key"), r.result.andKeyspaces())
 	case r.result.Users > 0:
-		s.streams.Data("restored %s and %s", style.CountOf(r.result.Keys, "key"), plural.Of(r.result.Users, "user"))
+		s.streams.Data("restored %s and %s%s", style.CountOf(r.result.Keys, "key"), plural.Of(r.result.Users, "user"), r.result.andKeyspaces())
 	default:
-		s.streams.Data("restored %s", style.CountOf(r.result.Keys, "key"))
+		s.streams.Data("restored %s%s", style.CountOf(r.result.Keys, "key"), r.result.andKeyspaces())
 	}
 	return nil
 }
@@ -183,7 +187,7 @@ func (r *restoration) write(ctx context.Context) error {
 		return err
 	}
 	h := r.from.header()
-	r.streams.Talk("restoring %s, %s, of %s", style.CountOf(found.keys, "key"), style.Size(found.bytes), h.Time.Format(time.RFC3339))
+	r.streams.Talk("restoring %s, %s%s, of %s", style.CountOf(found.keys, "key"), style.Size(found.bytes), r.result.andKeyspaces(), h.Time.Format(time.RFC3339))
 	to, err := r.client.Restore(ctx, uint64(h.ID), max(h.Newest(), 1))
 	if r.result.Before = errors.Is(err, client.ErrRestored); r.result.Before {
 		return nil
@@ -197,6 +201,9 @@ func (r *restoration) write(ctx context.Context) error {
 	}
 	if err == nil {
 		err = r.fill(ctx, to, found.keys)
+	}
+	if err == nil {
+		err = r.restoreKeyspaces(ctx, to)
 	}
 	if err == nil {
 		err = to.Finish(ctx)
@@ -225,12 +232,18 @@ type contents struct {
 	bytes          int64
 }
 
-// measure reads and verifies the whole chain.
+// measure reads and verifies the whole chain. It counts the keyspaces in the result.
 func (r *restoration) measure(ctx context.Context) (found contents, err error) {
 	r.streams.Talk("checking %s", plural.Of(len(r.from.chain), "file"))
 	for e, err := range r.from.entries(ctx, false) {
 		if err != nil {
 			return found, unusable{err}
+		}
+		if e.InKeyspace() {
+			if err := r.result.count(&e); err != nil {
+				return found, unusable{err}
+			}
+			continue
 		}
 		if kvop.IsReserved(e.Key) { // it is not restored
 			continue
@@ -246,9 +259,12 @@ func (r *restoration) measure(ctx context.Context) (found contents, err error) {
 
 const upgradeHint = "upgrade its nodes, and run `holdfast cluster upgrade`"
 
-// prepare checks that the cluster can take the TTLs and users of the backup, before anything is
-// written. changed is as in userMerge.
+// prepare checks that the cluster can take the TTLs, keyspaces and users of the backup, before
+// anything is written. changed is as in userMerge.
 func (r *restoration) prepare(ctx context.Context, found contents, changed func(role, name string) bool) (*userPlan, error) {
+	if err := r.checkKeyspaceLevel(ctx); err != nil {
+		return nil, err
+	}
 	switch expiring := style.CountOf(found.expiring, "key"); {
 	case !r.from.header().TTLs:
 		r.warn("this backup is from an older version and has no TTLs: keys that were to expire become permanent")
@@ -310,6 +326,9 @@ func (r *restoration) sendBatches(ctx context.Context, to chan<- []client.Restor
 	for e, err := range r.from.entries(ctx, false) {
 		if err != nil {
 			return err
+		}
+		if e.InKeyspace() {
+			break // they follow all keys
 		}
 		pair := client.RestoredPair{Key: e.Key, Value: e.Value, Version: e.Version}
 		if !r.skipTTLs {

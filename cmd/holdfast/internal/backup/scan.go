@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,6 +42,18 @@ type page struct {
 	err   error
 }
 
+// partitions returns the partitions as a backup numbers them, where keyspaces have their own.
+func (s *scan) partitions() []uint64 {
+	var keys, keyspaces []uint64
+	for _, p := range s.snapshot.Parts() {
+		keys = append(keys, p.Partition)
+		if p.HasKeyspaces {
+			keyspaces = append(keyspaces, p.Partition|backup.KeyspaceBit)
+		}
+	}
+	return append(keys, keyspaces...)
+}
+
 // entries returns all keys. It stops after an error.
 func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 	return func(yield func(backup.Entry, error) bool) {
@@ -48,12 +61,12 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 		var reading sync.WaitGroup
 		defer reading.Wait()
 		defer cancel()
-		parts := s.snapshot.Parts()
+		parts := s.partitions()
 		pages := make([]chan page, len(parts))
 		begin := func(i int) {
 			if i < len(parts) {
 				pages[i] = make(chan page, pagesAhead)
-				reading.Go(func() { s.partition(ctx, parts[i].Partition, pages[i]) })
+				reading.Go(func() { s.partition(ctx, parts[i], pages[i]) })
 			}
 		}
 		for i := range readAhead {
@@ -66,7 +79,7 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 					return
 				}
 				for _, x := range p.pairs {
-					e := backup.Entry{Partition: parts[i].Partition, Key: x.Key, Value: x.Value, Version: x.Version}
+					e := backup.Entry{Partition: parts[i], Key: x.Key, Value: x.Value, Version: x.Version}
 					if s.ttls {
 						e.TTL, e.Leased, e.Lease = x.TTL, x.Leased, x.Lease
 					}
@@ -87,10 +100,11 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 // partition sends the pages of a partition, and closes the channel after the last one or an error.
 func (s *scan) partition(ctx context.Context, partition uint64, pages chan<- page) {
 	defer close(pages)
-	next := client.SnapshotPage{Partition: partition}
+	next := client.SnapshotPage{Partition: partition &^ backup.KeyspaceBit, Keyspaces: partition&backup.KeyspaceBit != 0}
 	if s.since != nil {
 		next.Since = s.since.Part(partition).Newest
 	}
+	completes := next.Keyspaces || !slices.Contains(s.partitions(), partition|backup.KeyspaceBit)
 	for more := true; more; {
 		var p page
 		begin := time.Now()
@@ -107,7 +121,7 @@ func (s *scan) partition(ctx context.Context, partition uint64, pages chan<- pag
 			more, p.err = false, lost(ctx, p.err)
 		} else if s.read != nil {
 			done := 0
-			if !more {
+			if !more && completes {
 				done = 1
 			}
 			s.read(len(p.pairs), size, done)

@@ -37,7 +37,7 @@ func (s *source) close() {
 	}
 }
 
-// entries returns all keys of the backup and, with deletions, those that its chain has deleted.
+// entries returns all entries of the backup and, with deletions, those that its chain has deleted.
 func (s *source) entries(ctx context.Context, deletions bool) iter.Seq2[backup.Entry, error] {
 	return s.read(ctx, func(c *backup.Chain) iter.Seq2[backup.Entry, error] {
 		c.Deletions = deletions

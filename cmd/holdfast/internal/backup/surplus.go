@@ -28,7 +28,7 @@ func surplus(saved iter.Seq2[backup.Entry, error], current iter.Seq2[client.Pair
 					yield(backup.Entry{}, err)
 					return
 				}
-				if hash := maphash.Bytes(seed, e.Key); hash%uint64(passes) == pass {
+				if hash := maphash.Bytes(seed, e.Key); hash%uint64(passes) == pass && !e.InKeyspace() {
 					hashes = append(hashes, hash)
 				}
 			}

@@ -67,6 +67,10 @@ func (r *restoration) update(ctx context.Context) error {
 		err = u.applyHistory(ctx, r.from, history, r.from.dir.Find(origin).Header)
 	}
 	r.result.Updated, r.result.Keys, r.result.Bytes = true, u.keys, u.bytes
+	if err == nil {
+		u.live.End()
+		err = r.replaceKeyspaces(ctx)
+	}
 	return err
 }
 
@@ -183,7 +187,7 @@ func (u *updater) matchAll(ctx context.Context, from *source, total int) error {
 	return u.apply(ctx, surplus(from.entries(ctx, false), u.client.Scan(ctx, nil), total/surplusKeys+1), nil)
 }
 
-// apply updates the entries that wanted accepts, or all of them if it is nil.
+// apply updates the keys that wanted accepts, or all of them if it is nil. It skips keyspaces.
 func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, error], wanted func(*backup.Entry) bool) error {
 	var batch []backup.Entry
 	size := 0
@@ -193,7 +197,7 @@ func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, err
 		}
 		// As in a restore, the old cluster's locks and lease records are left out. Those of this
 		// cluster are in use.
-		if kvop.IsReserved(e.Key) || wanted != nil && !wanted(&e) {
+		if e.InKeyspace() || kvop.IsReserved(e.Key) || wanted != nil && !wanted(&e) {
 			continue
 		}
 		// Without copies, each entry could keep a whole block of the file in memory.

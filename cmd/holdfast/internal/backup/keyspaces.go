@@ -1,0 +1,125 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
+	"github.com/holdfastdb/holdfast/kv/backup"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+)
+
+func decodeRecord(e *backup.Entry) (*etcdpb.Record, error) {
+	record := &etcdpb.Record{}
+	if err := proto.Unmarshal(e.Value, record); err != nil {
+		return nil, fmt.Errorf("the record %.100q of a keyspace is invalid: %w", e.Key, err)
+	}
+	return record, nil
+}
+
+// count verifies a record of a keyspace, and counts it. Each keyspace has one with its revision.
+func (r *restored) count(e *backup.Entry) error {
+	record, err := decodeRecord(e)
+	switch {
+	case record.GetKv() != nil:
+		r.KeyspaceKeys++
+	case record.GetRevision() != 0:
+		r.Keyspaces++
+	}
+	return err
+}
+
+// andKeyspaces continues a sentence about the keys. It is empty if there are no keyspaces.
+func (r *restored) andKeyspaces() string {
+	if r.Keyspaces == 0 {
+		return ""
+	}
+	return ", and " + plural.Of(r.Keyspaces, "keyspace") + " with " + style.CountOf(r.KeyspaceKeys, "key")
+}
+
+// checkKeyspaceLevel returns an error if the backup has keyspaces that the cluster cannot take.
+func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
+	if r.result.Keyspaces == 0 {
+		return nil
+	}
+	t, err := r.target(ctx)
+	if err != nil || t.level >= feature.LevelKeyspaces {
+		return err
+	}
+	return rejection(fmt.Sprintf("the backup has %s of etcd's API, which requires feature level %d, and the cluster has level %d",
+		plural.Of(r.result.Keyspaces, "keyspace"), feature.LevelKeyspaces, max(t.level, feature.LevelFirst)), upgradeHint)
+}
+
+// restoreKeyspaces writes the keyspaces into a new cluster. The end of the restore finishes their
+// loads. Those have the ID of the restore, so a resumed restore keeps what they have.
+func (r *restoration) restoreKeyspaces(ctx context.Context, to *client.Restore) error {
+	return r.loadKeyspaces(ctx, keyspaces.Loader{Send: to.Keyspace, ID: uint64(r.result.ID)}, func(l *keyspaces.Loader) error { return l.Flush(ctx) })
+}
+
+// replaceKeyspaces writes the keyspaces into a cluster that is in use.
+func (r *restoration) replaceKeyspaces(ctx context.Context) error {
+	return r.loadKeyspaces(ctx, keyspaces.Loader{Send: keyspaces.Through(r.client), Replace: true}, func(l *keyspaces.Loader) error {
+		_, err := l.Finish(ctx)
+		return err
+	})
+}
+
+// loadKeyspaces gives the records of each keyspace to a copy of template, and then calls end.
+func (r *restoration) loadKeyspaces(ctx context.Context, template keyspaces.Loader, end func(*keyspaces.Loader) error) (err error) {
+	if r.result.Keyspaces == 0 {
+		return nil
+	}
+	live := r.streams.Live()
+	defer live.End()
+	var l keyspaces.Loader
+	defer func() {
+		if err != nil && l.Name != "" {
+			err = fmt.Errorf("keyspace %s: %w", l.Name, err)
+		}
+	}()
+	keys, began := 0, time.Now()
+	for e, err := range r.from.entries(ctx, false) {
+		if err != nil {
+			return err
+		}
+		if !e.InKeyspace() {
+			continue
+		}
+		if name := keyspace.NameOf(e.Key); name != l.Name {
+			if l.Name != "" {
+				if err := end(&l); err != nil {
+					return err
+				}
+			}
+			l = template
+			l.Name = name
+		}
+		record, err := decodeRecord(&e)
+		if err != nil {
+			return err
+		}
+		if l.Replace && record.Revision != 0 {
+			// Only the old cluster's revision needs the gap of a floor. If every update added it to
+			// the keyspace's own revision, that would outrun the clock.
+			record.Revision = keyspace.Floor(record.Revision, uint64(max(time.Now().UnixMicro(), 0)))
+		}
+		if err := l.Add(ctx, record); err != nil {
+			return err
+		}
+		if record.Kv != nil {
+			keys++
+		}
+		if keys%restoreKeys == 1 && time.Since(began) > time.Second {
+			live.Show("", fmt.Sprintf("restored %s of %s in keyspaces", style.Count(int64(keys)), style.CountOf(r.result.KeyspaceKeys, "key")))
+		}
+	}
+	return end(&l)
+}
