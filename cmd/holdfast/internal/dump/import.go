@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -29,9 +30,12 @@ func (s *commands) importCommand() *cobra.Command {
 			"`etcdctl get --prefix \"\" -w json`, and CSV with a key and a value in each row, as spreadsheets save it. The separator\n" +
 			"and the header are detected; if they are ambiguous, the error names the flag to use. A file is checked completely\n" +
 			"before anything is written, a pipe is not. TTLs are applied, and the keys of locks are left out. An import can be\n" +
-			"repeated. See docs/import.md.",
+			"repeated.\n\n" +
+			"With --keyspace, a dump of etcd fills an empty keyspace of etcd's API, and keeps its revisions, versions and leases.\n" +
+			"See docs/import.md.",
 		Example: "  holdfast import all.jsonl\n" +
 			"  etcdctl get --prefix \"\" -w json | holdfast import -\n" +
+			"  holdfast import --keyspace k8s etcd.json\n" +
 			"  holdfast import users.csv --dry-run\n" +
 			"  holdfast import prices.csv --separator ';' --encoding windows-1252 --columns sku,price",
 		Args: exit.Args(1, 1),
@@ -55,6 +59,9 @@ func (s *commands) importCommand() *cobra.Command {
 			}
 			defer f.Close()
 			in = f
+		}
+		if source.keyspace != "" {
+			return s.importKeyspace(ctx, conn, source, in, flags.dryRun)
 		}
 		if flags.dryRun {
 			return s.previewImport(ctx, source, interruptible(ctx, in))
@@ -108,18 +115,9 @@ func (s *commands) importFrom(ctx context.Context, cl *client.Client, conn *conn
 // A regular file is checked completely. Other input can be read only once, so its beginning is kept
 // in memory and checked for ambiguities.
 func checkImport(ctx context.Context, source importSource, in io.Reader) (io.Reader, importSummary, error) {
-	if f, ok := in.(*os.File); ok {
-		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-			start, err := f.Seek(0, io.SeekCurrent)
-			if err != nil {
-				return nil, importSummary{}, err
-			}
-			summary, err := source.check(ctx, f)
-			if err == nil {
-				_, err = f.Seek(start, io.SeekStart)
-			}
-			return f, summary, err
-		}
+	if ahead := readAhead(in); ahead != nil {
+		summary, err := source.check(ctx, ahead)
+		return in, summary, err
 	}
 	in = interruptible(ctx, in)
 	head, err := io.ReadAll(io.LimitReader(in, importLookahead))
@@ -135,6 +133,22 @@ func checkImport(ctx context.Context, source importSource, in io.Reader) (io.Rea
 		return nil, summary, err
 	}
 	return io.MultiReader(bytes.NewReader(head), in), summary, nil
+}
+
+// readAhead returns a second reader for the rest of a regular file, and nil for any other input.
+func readAhead(in io.Reader) io.Reader {
+	f, ok := in.(*os.File)
+	if !ok {
+		return nil
+	}
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	start, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return nil
+	}
+	return io.NewSectionReader(f, start, math.MaxInt64-start)
 }
 
 // truncatedInput ends the lookahead with an error, so that half a row is not taken for a whole one.

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
@@ -19,6 +20,7 @@ import (
 type importFlags struct {
 	set                                   *pflag.FlagSet
 	escapes, separator, encoding, columns string
+	keyspace                              string
 	header, noHeader, trimSpaces, dryRun  bool
 	skipLines                             int
 	leaseTTL                              time.Duration
@@ -37,7 +39,8 @@ func addImportFlags(c *cobra.Command) *importFlags {
 	set.BoolVar(&f.trimSpaces, "trim-spaces", false, "remove spaces around the fields of CSV (default: if the header and all rows have a space after the separator)")
 	set.StringVar(&f.escapes, "escapes", "", "what a backslash between quotes means in CSV: redis (\\n, \\xff and others, as redis-cli writes it) or none")
 	set.DurationVar(&f.leaseTTL, "lease-ttl", 0, "TTL for leased keys whose TTL is not in the file, as in dumps of etcd (default: leave them out)")
-	config.Argument(set, "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
+	set.StringVar(&f.keyspace, "keyspace", "", "load a dump of etcd into this keyspace of etcd's API, with its revisions and leases")
+	config.Argument(set, "keyspace", "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
 	return f
 }
 
@@ -74,7 +77,24 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 			return s, exit.Usagef("example: --columns sku,price or --columns 1,3", "--columns must name two columns, got %q", f.columns)
 		}
 	}
-	return importSource{name: name, options: o, leaseTTL: f.leaseTTL}, nil
+	o.Records = f.set.Changed("keyspace")
+	if o.Records {
+		err = f.checkKeyspace()
+	}
+	return importSource{name: name, options: o, leaseTTL: f.leaseTTL, keyspace: f.keyspace}, err
+}
+
+// checkKeyspace validates --keyspace, and rejects the flags that do not apply to it.
+func (f *importFlags) checkKeyspace() error {
+	if err := keyspace.CheckName(f.keyspace); err != nil {
+		return exit.Usagef("example: --keyspace k8s", "--keyspace: %w", err)
+	}
+	for _, name := range []string{"separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "ttl", "keep-ttl"} {
+		if f.set.Changed(name) {
+			return exit.Usagef("leave it out", "--%s does not apply to --keyspace, which loads a dump of etcd as it is", name)
+		}
+	}
+	return nil
 }
 
 // choice converts a boolean flag whose default is inferred from the file.

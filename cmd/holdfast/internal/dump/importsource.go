@@ -24,6 +24,8 @@ type importSource struct {
 	leaseTTL time.Duration
 	// expiry applies to the keys that have neither a TTL nor a lease in the file.
 	expiry keyops.Expiry
+	// keyspace, if set, receives the records of a dump of etcd.
+	keyspace string
 }
 
 // importSummary describes the part of a file that has been read.

@@ -24,6 +24,8 @@ type etcdDump struct {
 	found int64
 	// keys counts the keys, and values those that have a value.
 	keys, values int
+	// revision is that of the header. It is only read for Options.Records.
+	revision int64
 }
 
 // integer decodes a number, which etcd's HTTP gateway writes as a string. A missing field is 0.

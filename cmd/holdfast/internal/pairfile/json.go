@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 )
 
 // maxFields bounds the fields of one JSON object.
@@ -22,14 +24,18 @@ type jsonFile struct {
 	emit   func(Pair) error
 	pairs  int
 	etcd   etcdDump
+	// records is Options.Records.
+	records bool
 }
 
-func readJSON(in io.Reader, layout *Layout, emit func(Pair) error) error {
+func readJSON(in io.Reader, records bool, layout *Layout, emit func(Pair) error) error {
 	layout.Format = FormatJSON
 	lines := &lineReader{r: in, left: maxPair}
-	f := &jsonFile{dec: json.NewDecoder(lines), lines: lines, layout: layout, emit: emit}
+	f := &jsonFile{dec: json.NewDecoder(lines), lines: lines, layout: layout, emit: emit, records: records}
 	for {
 		switch err := f.value(); {
+		case err == io.EOF && records && f.etcd.revision == 0:
+			return ErrNotEtcd
 		case err == io.EOF:
 			return f.etcd.finish(f.pairs, layout)
 		case err != nil:
@@ -141,11 +147,18 @@ func (f *jsonFile) topObject() error {
 		return err
 	case fields["key"] != nil:
 	case fields["granted-ttl"] != nil:
+		f.lines.left = maxPair
+		if f.records {
+			return f.record(line, fields, leaseRecord)
+		}
 		return atLine(line, f.etcd.addLease(fields))
 	case fields["next"] != nil && listed:
 		return errors.New("the file has only a part of the keys: use `holdfast export`, or `holdfast scan --limit 0 -o json`")
 	case listed || fields["header"] != nil:
 		f.etcd.addResponse(fields, before)
+		if f.records {
+			return f.record(line, fields, f.etcd.revisionRecord)
+		}
 		return nil
 	}
 	return f.pair(line, fields, false)
@@ -159,6 +172,11 @@ func (f *jsonFile) pair(line int, fields object, etcd bool) error {
 	if etcd || fields["mod_revision"] != nil {
 		f.layout.Format = FormatEtcd
 		p, err = f.etcd.pair(fields)
+		if f.records && err == nil {
+			p, err = keyRecord(p, fields)
+		}
+	} else if f.records {
+		err = ErrNotEtcd
 	} else {
 		p, err = exportedPair(fields, f.layout)
 	}
@@ -168,6 +186,16 @@ func (f *jsonFile) pair(line int, fields object, etcd bool) error {
 	p.Line = line
 	f.pairs++
 	return f.emit(p)
+}
+
+// record decodes a lease or a revision of etcd, and passes it on.
+func (f *jsonFile) record(line int, fields object, decode func(object) (*etcdpb.Record, error)) error {
+	f.layout.Format = FormatEtcd
+	r, err := decode(fields)
+	if err != nil {
+		return atLine(line, err)
+	}
+	return f.emit(Pair{Line: line, Record: r})
 }
 
 func atLine(line int, err error) error {

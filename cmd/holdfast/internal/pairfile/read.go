@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 )
 
 // Pair is a key and its value in a file.
@@ -26,6 +27,8 @@ type Pair struct {
 	TTL time.Duration
 	// Lease is the system in which the key was attached to a lease, if any.
 	Lease Lease
+	// Record replaces all other fields but Line if Options.Records is set.
+	Record *etcdpb.Record
 }
 
 // Lease is the origin of a key's lease.
@@ -42,6 +45,9 @@ const (
 type Options struct {
 	// Encoding applies unless the file has a byte-order mark.
 	Encoding textfile.Encoding
+	// Records returns the leases, the keys and the revision of a dump of etcd as they are, in
+	// Pair.Record. Any other file is then an ErrNotEtcd.
+	Records bool
 
 	// The remaining options apply to CSV only.
 
@@ -189,13 +195,15 @@ func (r *Reader) read(emit func(Pair) error) error {
 	}
 	all := io.MultiReader(bytes.NewReader(sample), text)
 	switch head := bytes.TrimSpace(sample); {
+	case r.options.Records && (len(head) == 0 || !isJSON(head)):
+		return ErrNotEtcd
 	case len(head) == 0 && len(sample) < sampleBytes:
 		r.Layout.Format = FormatEmpty
 		return nil
 	case len(head) == 0:
 		return fmt.Errorf("the first %d MiB contain only white space", sampleBytes>>20)
 	case isJSON(head):
-		return readJSON(all, &r.Layout, emit)
+		return readJSON(all, r.options.Records, &r.Layout, emit)
 	}
 	return readCSV(all, sample, r.options, &r.Layout, emit)
 }
