@@ -22,6 +22,8 @@ import (
 type Backup struct {
 	id, newest uint64
 	pairs      []client.Pair
+	// keyspaces come from the same cluster snapshot, but do not pass through the files.
+	keyspaces []savedRecord
 	// reached is the highest version that the clients of the old cluster ever saw, and leases are
 	// all the leases that Store granted to them.
 	reached uint64
@@ -81,6 +83,10 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 	if err != nil {
 		return err
 	}
+	keyspaces, err := keyspacesOf(ctx, r.snapshot, r.spec.Page)
+	if err != nil {
+		return err
+	}
 	h := headerOf(r.snapshot, backup.ID(s.Uint64()|1))
 	dir.Order(h)
 	want, kind := slices.Concat(parts...), "full backups"
@@ -116,7 +122,7 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 	}
 	d.weights += weight
 	if s.IntN(d.weights) < weight {
-		d.chosen = &Backup{id: uint64(h.ID), newest: h.Newest(), pairs: got}
+		d.chosen = &Backup{id: uint64(h.ID), newest: h.Newest(), pairs: got, keyspaces: keyspaces}
 	}
 	return nil
 }
@@ -233,6 +239,9 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 		return err
 	}
 	r.count("backups restored", 1)
+	if err := insist(ctx, "a snapshot of the restored keyspaces", func(int) error { return r.checkKeyspaces(ctx, a.client(), b) }); err != nil {
+		return err
+	}
 	return insist(ctx, "a scan of the restored cluster", func(int) error {
 		read := ledger.Read{By: "a scan of the restored cluster", Call: r.ledger.Now(), Complete: true}
 		got := a.scanAll(ctx, s)
@@ -272,6 +281,9 @@ func restoreOnce(ctx context.Context, s *rand.Rand, c *client.Client, b *Backup)
 		if s.IntN(6) == 0 {
 			return errors.New("the restore was interrupted")
 		}
+	}
+	if err := restoreKeyspaces(ctx, restore, b); err != nil {
+		return err
 	}
 	return restore.Finish(ctx)
 }
