@@ -55,9 +55,6 @@ func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 		}
 	}
 	if l.Step == etcdpb.Load_FINISH {
-		if l.Now != 0 {
-			k.skipTo(Floor(k.revision, l.Now))
-		}
 		k.finishLoad(now)
 	}
 	return nil

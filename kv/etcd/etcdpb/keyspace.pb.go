@@ -302,12 +302,9 @@ func (x *Command) GetDrop() bool {
 type Load struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is the same in all steps of a load, and is not 0.
-	Id      uint64    `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
-	Step    Load_Step `protobuf:"varint,2,opt,name=step,proto3,enum=holdfast.etcd.Load_Step" json:"step,omitempty"`
-	Records []*Record `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`
-	// now, for FINISH, is the time in microseconds since 1970. If it is set, the revision is raised
-	// above those of the cluster that the records come from.
-	Now           uint64 `protobuf:"varint,4,opt,name=now,proto3" json:"now,omitempty"`
+	Id            uint64    `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	Step          Load_Step `protobuf:"varint,2,opt,name=step,proto3,enum=holdfast.etcd.Load_Step" json:"step,omitempty"`
+	Records       []*Record `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -361,13 +358,6 @@ func (x *Load) GetRecords() []*Record {
 		return x.Records
 	}
 	return nil
-}
-
-func (x *Load) GetNow() uint64 {
-	if x != nil {
-		return x.Now
-	}
-	return 0
 }
 
 // Record is an entry of a backup, without the name of its keyspace. It has one of its fields.
@@ -996,12 +986,11 @@ const file_kv_etcd_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x06revoke\x18\x05 \x01(\v2\x1b.holdfast.etcd.LeaseRequestR\x06revoke\x121\n" +
 	"\bannounce\x18\x06 \x01(\v2\x15.holdfast.etcd.MemberR\bannounce\x12'\n" +
 	"\x04load\x18\a \x01(\v2\x13.holdfast.etcd.LoadR\x04load\x12\x12\n" +
-	"\x04drop\x18\b \x01(\bR\x04drop\"\xbc\x01\n" +
+	"\x04drop\x18\b \x01(\bR\x04drop\"\xaa\x01\n" +
 	"\x04Load\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12,\n" +
 	"\x04step\x18\x02 \x01(\x0e2\x18.holdfast.etcd.Load.StepR\x04step\x12/\n" +
-	"\arecords\x18\x03 \x03(\v2\x15.holdfast.etcd.RecordR\arecords\x12\x10\n" +
-	"\x03now\x18\x04 \x01(\x04R\x03now\"3\n" +
+	"\arecords\x18\x03 \x03(\v2\x15.holdfast.etcd.RecordR\arecords\"3\n" +
 	"\x04Step\x12\a\n" +
 	"\x03ADD\x10\x00\x12\t\n" +
 	"\x05BEGIN\x10\x01\x12\v\n" +
