@@ -48,6 +48,8 @@ type Config struct {
 	// Node is the node's ID, and Cluster the name of its cluster.
 	Node    uint64
 	Cluster string
+	// PeerURL is where other nodes reach this one. Clients expect every member to have one.
+	PeerURL string
 	// IsMember reports whether another node still belongs to the cluster. If it is nil, the server
 	// presents itself as the only member.
 	IsMember func(node uint64) bool
@@ -102,7 +104,7 @@ func Start(cfg Config) *Server {
 	for _, k := range cfg.Keyspaces {
 		sp := &space{
 			Server: s, name: []byte(k.Name), clusterID: xxhash.Sum64String(cfg.Cluster + "/" + k.Name),
-			self: &etcdpb.Member{ID: cfg.Node, Name: fmt.Sprint("node-", cfg.Node), ClientURLs: []string{k.URL}},
+			self: &etcdpb.Member{ID: cfg.Node, Name: fmt.Sprint("node-", cfg.Node), PeerURLs: []string{cfg.PeerURL}, ClientURLs: []string{k.URL}},
 		}
 		sp.feed.init(s.stopping, stream.DefaultLimits())
 		s.spaces, listeners = append(s.spaces, sp), append(listeners, k.Listener)

@@ -51,10 +51,14 @@ func (s *Server) urlOf(address string, l net.Listener) string {
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host, _, _ = net.SplitHostPort(s.cfg.Members[s.cfg.Node])
 	}
+	return s.scheme() + net.JoinHostPort(host, port)
+}
+
+func (s *Server) scheme() string {
 	if s.secure != nil {
-		return "https://" + net.JoinHostPort(host, port)
+		return "https://"
 	}
-	return "http://" + net.JoinHostPort(host, port)
+	return "http://"
 }
 
 // serveEtcd starts the service for etcd's clients, which is a client of this node.
@@ -64,6 +68,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 	}
 	s.etcd = etcd.Start(etcd.Config{
 		Keyspaces: s.keyspaces, Service: s.service, Node: uint64(s.cfg.Node), Cluster: s.cfg.ClusterName,
+		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
 		Secure: s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,

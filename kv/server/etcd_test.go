@@ -112,6 +112,7 @@ func TestKeyspacesAreIndependentClusters(t *testing.T) {
 	})
 	for _, m := range list.Members {
 		require.Equal(t, []string{"http://" + c.servers[env.NodeID(m.ID)].EtcdAddr("b")}, m.ClientURLs)
+		require.Equal(t, []string{"http://" + c.servers[env.NodeID(m.ID)].cfg.Members[env.NodeID(m.ID)]}, m.PeerURLs)
 	}
 }
 
