@@ -7,6 +7,7 @@ replace github.com/holdfastdb/holdfast => ../
 // With the versions of the main module, gRPC and etcd need not be compiled a second time.
 replace (
 	golang.org/x/crypto => golang.org/x/crypto v0.57.0
+	golang.org/x/net => golang.org/x/net v0.60.0
 	golang.org/x/sys => golang.org/x/sys v0.48.0
 	golang.org/x/text => golang.org/x/text v0.42.0
 )
