@@ -71,6 +71,7 @@ var exhibits = []exhibit{
 	{"badger-directory", "process/died.*file does not exist for table", embedded},
 	{"holdfast-set", "", []string{"holdfast"}},
 	{"holdfast-register", "", []string{"holdfast"}},
+	{"holdfast-etcd", "", []string{"holdfast"}},
 }
 
 // unavoidable lists the findings that have no control, because no setting avoids them.
