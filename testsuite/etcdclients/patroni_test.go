@@ -1,0 +1,122 @@
+package etcdclients
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfastdb/holdfast/internal/testport"
+)
+
+// patroniTTL is the TTL in patroniSettings.
+const patroniTTL = 40 * time.Second
+
+const patroniSettings = `
+scope: test
+name: %[1]s
+etcd3: {hosts: "%[2]s"}
+restapi: {listen: "%[3]s", connect_address: "%[3]s"}
+watchdog: {mode: "off"}
+bootstrap:
+  dcs: {ttl: 40, loop_wait: 2, retry_timeout: 18}
+  initdb: [no-sync, {auth: trust}]
+postgresql:
+  listen: "%[4]s"
+  connect_address: "%[4]s"
+  data_dir: %[5]s/data
+  pgpass: %[5]s/pgpass
+  parameters: {unix_socket_directories: ""}
+  authentication: {superuser: {username: postgres}, replication: {username: replicator}}
+`
+
+// database is a PostgreSQL server under Patroni.
+type database struct {
+	daemon
+	t    *testing.T
+	api  string
+	psql tool
+}
+
+// startPatroni gives Patroni one endpoint, so that it must learn the others from the member list.
+func startPatroni(t *testing.T, name, endpoint string) database {
+	dir, err := os.MkdirTemp("", "holdfast-patroni-") // Another user cannot reach t.TempDir.
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
+	api, address := testport.Address(t), testport.Address(t)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "patroni.yml"), fmt.Appendf(nil, patroniSettings, name, endpoint, api, address, dir), 0o644))
+	argv := []string{"env", "HOME=" + dir, "patroni", "patroni.yml"}
+	if os.Geteuid() == 0 { // PostgreSQL refuses to run as root.
+		tool{t, []string{"chown"}}.must("postgres", dir)
+		argv = append([]string{"setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups"}, argv...)
+	}
+	host, port, err := net.SplitHostPort(address)
+	require.NoError(t, err)
+	return database{startDaemon(t, dir, argv...), t, api, tool{t, []string{"psql", "-XAtq", "-h", host, "-p", port, "-U", "postgres", "-c"}}}
+}
+
+// await repeats a call of Patroni's API until it succeeds with a response that contains a text.
+func (d database) await(method, path, body, text string) {
+	d.t.Helper()
+	eventually(d.t, fmt.Sprintf("%q from %s %s", text, method, path), func() error {
+		request, err := http.NewRequestWithContext(patient(d.t), method, "http://"+d.api+path, strings.NewReader(body))
+		require.NoError(d.t, err)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		got, err := io.ReadAll(response.Body)
+		if response.StatusCode != http.StatusOK || !strings.Contains(string(got), text) {
+			return fmt.Errorf("%s: %s", response.Status, got)
+		}
+		return err
+	})
+}
+
+// ECLI-7. The roles stay during the faults, and change when the lease of a killed primary ends.
+func TestPatroniSurvivesFaults(t *testing.T) {
+	requireNightly(t, "patroni", "initdb", "psql")
+	nodes := startCluster(t, 3, 2, "")
+	primary := startPatroni(t, "first", nodes.ports[0])
+	primary.await("GET", "/primary", "", "running")
+	replica := startPatroni(t, "second", nodes.ports[1])
+	replica.await("GET", "/replica", "", "running")
+	primary.psql.must("create table rounds (n int)")
+	client := nodes.connect(clientv3.Config{})
+	electedAt := func() int64 {
+		response, err := client.Get(patient(t), "/service/test/leader")
+		require.NoError(t, err)
+		require.Len(t, response.Kvs, 1)
+		return response.Kvs[0].CreateRevision
+	}
+	elected, afterTTL := electedAt(), time.After(patroniTTL+5*time.Second)
+
+	rounds := 0
+	nodes.disturb(func() {
+		rounds++
+		// A setting goes from one Patroni through Holdfast to the PostgreSQL of the other.
+		memory := fmt.Sprint(4+rounds, "MB")
+		primary.await("PATCH", "/config", fmt.Sprintf(`{"postgresql": {"parameters": {"work_mem": %q}}}`, memory), memory)
+		primary.psql.await(memory, "show work_mem")
+		replica.psql.await(memory, "show work_mem")
+		primary.psql.must(fmt.Sprintf("insert into rounds values (%d)", rounds))
+	})
+	replica.psql.await(fmt.Sprint(rounds, " rows"), "select count(*) || ' rows' from rounds")
+	<-afterTTL
+	require.Equal(t, elected, electedAt(), "the primary has lost its lease")
+	require.NotContains(t, strings.ToLower(primary.output()), "demot")
+
+	require.NoError(t, primary.Kill())
+	replica.await("GET", "/primary", "", `"timeline": 2`)
+	replica.psql.must("insert into rounds values (0)")
+	require.Equal(t, fmt.Sprint(rounds+1), replica.psql.must("select count(*) from rounds"))
+}
