@@ -104,6 +104,7 @@ wanted() {
 	generated) changed '^(kv/kvpb|internal/tools/_protogen)/' ;;
 	upgrade) changed '^(kv/(feature|kvpb|datadir|wal|storage|machine|placement|transfer|peer|node/envelope)|testsuite/live/released)/' ;;
 	redis) changed '^(kv/(redis|resp|lua|service)|testsuite/redisclients)/' ;;
+	etcd) changed '^(kv/(etcd|keyspace)|testsuite/etcdclients)/' ;;
 	manifests | monitoring | install) changed '^deploy/' ;;
 	attack) changed '^(examples/)?attack/' ;;
 	prove) changed '^spec/(lang|proof|prove|solver)/|\.spec$' ;;

@@ -90,17 +90,32 @@ provide_for_redis() {
 	provide npm npm nodejs || true
 }
 
-# Debian 12 has no NATS with sync_interval, so it is built from its Go module. Debian keeps the
-# programs of PostgreSQL outside PATH, and installing them may start a server.
+# Debian keeps the programs of PostgreSQL outside PATH, and installing them may start a server. The
+# argument, if any, is the package from conda-forge.
+provide_postgres() {
+	local dir
+	for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
+	if ! provide initdb postgresql "${1-}"; then
+		for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
+	fi
+}
+
+# These come from Debian only, since root runs them as the user postgres, who cannot read PROGRAMS.
+provide_for_patroni() {
+	provide_postgres
+	have patroni && return
+	in_ci && have apt-get || return 0
+	echo "installing Debian's packages patroni and python3-etcd"
+	apt_install patroni python3-etcd >"$STEP_DIR/apt.log" 2>&1 || cat "$STEP_DIR/apt.log"
+}
+
+# Debian 12 has no NATS with sync_interval, so it is built from its Go module.
 provide_for_gallery() {
-	local dir nats=v2.15.2
+	local nats=v2.15.2
 	require_c_compiler || true # for SQLite
 	provide redis-server redis-server redis-server || true
 	provide etcd etcd-server etcd || true
-	for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
-	if ! provide initdb postgresql postgresql; then
-		for dir in /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
-	fi
+	provide_postgres postgresql
 	PATH=$PATH:$PROGRAMS/nats-$nats
 	have nats-server || GOBIN=$PROGRAMS/nats-$nats go install github.com/nats-io/nats-server/v2@$nats || true
 }
