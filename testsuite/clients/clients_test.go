@@ -20,6 +20,9 @@ func TestEveryWorkloadHasADriver(t *testing.T) {
 	for _, d := range drivers {
 		names = append(names, d.workload.Name())
 	}
+	for _, s := range simulatedOnly {
+		names = append(names, s.workload.Name())
+	}
 	for _, w := range all.Workloads {
 		require.Contains(t, names, w.Name(), "add a driver for this workload to list.go")
 	}

@@ -5,7 +5,7 @@
 // protocol. The seed spreads the operations over them. Each front end derives the outcome of an
 // operation from its error exactly as the documentation tells applications to.
 //
-// Each workload of testsuite/workload/all has one file here, and list.go lists them. The package
+// Each workload that the package executes has one file here, and list.go lists them. The package
 // opens no sockets or files of its own, so it works both against real processes and inside a
 // testing/synctest bubble.
 //
@@ -18,7 +18,7 @@
 //
 // # Invariants
 //
-//	REAL-1  Every workload of the simulation has a driver.
+//	REAL-1  Every workload of the simulation has a driver, or is listed as skipped.
 //	REAL-2  Calls and returns are ordered by a counter, not by timestamps. A slow machine cannot
 //	        cause a violation: time is used only for lower bounds, such as the life of a key, and
 //	        for the spans of calls in the sequential model, which a slow machine only widens.

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
+	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
@@ -33,6 +34,23 @@ var drivers = []struct {
 	{mixed.Workload, newMixed},
 	{bulk.Workload, newBulk},
 	{ranges.Workload, newRanges},
+}
+
+// simulatedOnly lists the workloads that have no driver, with the reason.
+var simulatedOnly = []struct {
+	workload plan.Workload
+	why      string
+}{
+	{keyspaces.Workload, "its requests and its checks need the committed log while the run is in progress"},
+}
+
+// ListSkipped calls skipped for each workload of a plan that real clients do not execute (REAL-1).
+func ListSkipped(p *plan.Plan, skipped func(workload, why string)) {
+	for _, s := range simulatedOnly {
+		if s.workload.In(p) {
+			skipped(s.workload.Name(), s.why)
+		}
+	}
 }
 
 // driverOf returns the driver of another workload, if the plan has that workload.

@@ -33,7 +33,7 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 	for _, req := range batch.Requests {
 		answered := m.cluster.watcher.Requested(m, req)
 		m.Request(req, func(resp *kvpb.Response) {
-			if req.Kind == kvpb.RequestKind_WRITE && resp.Code == kvpb.Code_OK {
+			if (req.Kind == kvpb.RequestKind_WRITE || req.Kind == kvpb.RequestKind_KEYSPACE_WRITE) && resp.Code == kvpb.Code_OK {
 				m.cluster.watcher.Answering(m, raft.GroupID(resp.Partition), resp.Index)
 			}
 			if answered != nil {

@@ -189,6 +189,7 @@ func (e *execution) prepare(abort context.CancelFunc) {
 	for _, name := range e.Plan.Limits.Names() {
 		e.Count(limits.Counter(name), 0)
 	}
+	clients.ListSkipped(e.Plan, e.Skipped)
 	if e.Plan.Quirks != (plan.Quirks{}) {
 		e.Skipped("quirks", "only simulated machines have them")
 	}

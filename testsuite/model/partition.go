@@ -73,7 +73,7 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 		p.sessions.noteResult(&e.Report.Result)
 	}
 	switch c.Kind {
-	case machine.CmdApply, machine.CmdCommit:
+	case machine.CmdApply, machine.CmdCommit, machine.CmdKeyspace:
 		return p.write(e, c)
 	case machine.CmdPrepare:
 		return p.prepare(e, c)
@@ -120,6 +120,7 @@ var (
 		machine.CmdBeginRestore: 3, machine.CmdRestore: 3, machine.CmdEndRestore: 3, machine.CmdAdvanceLeaseTime: 4,
 		machine.CmdPrepare: 5, machine.CmdCommitPrepared: 5, machine.CmdAbortPrepared: 5, machine.CmdCommit: 5,
 		machine.CmdQueryDecision: 5, machine.CmdForget: 5, machine.CmdRaiseVersions: 7,
+		machine.CmdKeyspace: 8, machine.CmdRestoreKeyspace: 8,
 	}
 	operationLevels = map[kvop.Kind]uint64{
 		kvop.Increment: 4, kvop.LeasedPut: 4, kvop.GrantLease: 4, kvop.RenewLease: 4, kvop.RevokeLease: 4, kvop.Expire: 6,
@@ -176,6 +177,9 @@ func (p *partition) write(e *Entry, c *machine.Command) *verdict.Violation {
 		return nil
 	}
 	s.used[c.Seq] = true
+	if c.Kind == machine.CmdKeyspace { // Package etcdmodel knows its effect.
+		return nil
+	}
 	x := p.evaluate(e.Index, c)
 	if aborts {
 		x.failed, x.aborted = c.Txn.Status == machine.StatusConditionFailed, c.Txn.Status != machine.StatusConditionFailed

@@ -17,7 +17,7 @@ const ReadIndex = "read-index"
 // their request to their response.
 func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
 	switch req.Kind {
-	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN:
+	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN, kvpb.RequestKind_KEYSPACE_READ:
 		return o.followRead(m, req)
 	case kvpb.RequestKind_WATCH:
 		if req.WatchAfter == 0 {

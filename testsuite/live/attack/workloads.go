@@ -62,6 +62,7 @@ func (w *workloads) ready(ctx context.Context) error {
 }
 
 func (w *workloads) describe(rec *scenario.Record) {
+	realclients.ListSkipped(w.run.Plan, rec.Skipped)
 	if w.run.restore != nil {
 		rec.Differently("restore", "before the faults begin")
 	}

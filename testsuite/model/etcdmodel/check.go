@@ -85,7 +85,7 @@ func (m *Model) checkState(op *etcdpb.RequestOp) (f etcdpb.Failure) {
 		if _, exists := m.leases[put.Lease]; !exists && put.Lease != 0 {
 			return etcdpb.Failure_LEASE_NOT_FOUND
 		}
-		if (put.IgnoreValue || put.IgnoreLease) && m.history[m.Revision()].keys[string(put.Key)] == nil {
+		if (put.IgnoreValue || put.IgnoreLease) && m.newest().keys[string(put.Key)] == nil {
 			return etcdpb.Failure_KEY_NOT_FOUND
 		}
 	case op.RequestTxn != nil:

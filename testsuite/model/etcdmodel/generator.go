@@ -143,7 +143,7 @@ func (g Generator) read() *etcdpb.RangeRequest {
 func (g Generator) compare() *etcdpb.Compare {
 	c := &etcdpb.Compare{Target: etcdpb.Compare_CompareTarget(g.Rand.IntN(5)), Result: etcdpb.Compare_CompareResult(max(0, g.Rand.IntN(6)-2))}
 	c.Key, c.RangeEnd = g.span()
-	kv := g.Model.history[g.Model.Revision()].keys[string(pick(g, c.Key, c.Key, g.key()))]
+	kv := g.Model.newest().keys[string(pick(g, c.Key, c.Key, g.key()))]
 	switch c.Target {
 	case etcdpb.Compare_VERSION:
 		c.Version = kv.GetVersion()

@@ -12,8 +12,9 @@ import (
 // Model is the state of a keyspace. The messages that it returns share memory with it, and must not
 // be modified.
 type Model struct {
-	// history has an element for each revision. The one for revision 0 is unused.
+	// history has an element for each revision from first on.
 	history []revision
+	first   int64
 	// compacted is -1 before the first compaction. dropped is the revision of the last drop.
 	compacted, dropped int64
 	leases             map[int64]lease
@@ -32,7 +33,7 @@ type lease struct{ ttl, deadline int64 }
 
 // New returns an empty keyspace at revision 1. A lease lasts margin longer than its TTL.
 func New(margin time.Duration) *Model {
-	return &Model{history: make([]revision, 2), compacted: -1, leases: map[int64]lease{}, margin: margin}
+	return &Model{history: make([]revision, 1), first: 1, compacted: -1, leases: map[int64]lease{}, margin: margin}
 }
 
 // Clone returns a copy that later commands do not change.
@@ -43,7 +44,12 @@ func (m *Model) Clone() *Model {
 }
 
 // Revision returns the current revision.
-func (m *Model) Revision() int64 { return int64(len(m.history)) - 1 }
+func (m *Model) Revision() int64 { return m.first + int64(len(m.history)) - 1 }
+
+func (m *Model) newest() *revision { return &m.history[len(m.history)-1] }
+
+// StartAt gives a keyspace that has no history the first revision of a restored cluster.
+func (m *Model) StartAt(first int64) { m.first, m.compacted, m.dropped = first, first, first }
 
 // Dropped returns the revision of the last drop, which has no events, or 0.
 func (m *Model) Dropped() int64 { return m.dropped }
@@ -66,8 +72,8 @@ func (m *Model) Leases() []int64 {
 // Events returns what a watch receives for the revisions from first to last, whether or not they
 // are compacted. The start revision of the request is ignored.
 func (m *Model) Events(req *etcdpb.WatchCreateRequest, first, last int64) (events []*etcdpb.Event) {
-	for r := max(first, 1); r <= min(last, m.Revision()); r++ {
-		for _, e := range m.history[r].events {
+	for r := max(first, m.first); r <= min(last, m.Revision()); r++ {
+		for _, e := range m.history[r-m.first].events {
 			filter := etcdpb.WatchCreateRequest_NOPUT
 			if e.Type == etcdpb.Event_DELETE {
 				filter = etcdpb.WatchCreateRequest_NODELETE
@@ -183,7 +189,7 @@ func (m *Model) startTTL(id, ttl int64) *etcdpb.LeaseResponse {
 }
 
 func (m *Model) keysOf(id int64) (keys [][]byte) {
-	for _, kv := range m.history[m.Revision()].find([]byte{0}, []byte{0}) {
+	for _, kv := range m.newest().find([]byte{0}, []byte{0}) {
 		if kv.Lease == id {
 			keys = append(keys, kv.Key)
 		}

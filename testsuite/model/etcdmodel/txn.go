@@ -35,7 +35,7 @@ type txn struct {
 
 func (m *Model) begin() *txn {
 	t := &txn{m, revision{keys: map[string]*etcdpb.KeyValue{}}}
-	maps.Copy(t.next.keys, m.history[m.Revision()].keys)
+	maps.Copy(t.next.keys, m.newest().keys)
 	return t
 }
 
@@ -80,7 +80,7 @@ func (t *txn) run(op *etcdpb.RequestOp) *etcdpb.ResponseOp {
 // branch evaluates the comparisons of a transaction, which never see the request's own changes.
 func (m *Model) branch(req *etcdpb.TxnRequest) (ops []*etcdpb.RequestOp, succeeded bool) {
 	for _, c := range req.Compare {
-		kvs := m.history[m.Revision()].find(c.Key, c.RangeEnd)
+		kvs := m.newest().find(c.Key, c.RangeEnd)
 		if len(kvs) == 0 && c.Target == etcdpb.Compare_VALUE {
 			return req.Failure, false
 		} else if len(kvs) == 0 {
@@ -135,7 +135,7 @@ func (t *txn) delete(req *etcdpb.DeleteRangeRequest) *etcdpb.DeleteRangeResponse
 func (t *txn) read(req *etcdpb.RangeRequest) *etcdpb.RangeResponse {
 	at := &t.next
 	if req.Revision > 0 {
-		at = &t.history[req.Revision]
+		at = &t.history[req.Revision-t.first]
 	}
 	kvs := at.find(req.Key, req.RangeEnd)
 	resp := &etcdpb.RangeResponse{Header: t.header(), Count: int64(len(kvs))}

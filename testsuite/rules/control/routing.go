@@ -53,7 +53,9 @@ func checkRouting(s *subject, req *kvpb.Request, resp *kvpb.Response) {
 			s.broken("key-in-wrong-partition", raft.GroupID(resp.Partition), "serves key %q from partition %d, but it belongs to partition %d", key, resp.Partition, want)
 		}
 	}
-	if req.Kind == kvpb.RequestKind_READ || req.Kind == kvpb.RequestKind_WRITE {
+	switch req.Kind {
+	case kvpb.RequestKind_READ, kvpb.RequestKind_WRITE,
+		kvpb.RequestKind_KEYSPACE_READ, kvpb.RequestKind_KEYSPACE_WAIT, kvpb.RequestKind_KEYSPACE_WRITE:
 		for _, op := range req.Ops {
 			if op.Kind != kvpb.OpKind_CHECK_RANGE && op.Kind != kvpb.OpKind_DELETE_RANGE { // Its key is only a bound.
 				check(op.Key)

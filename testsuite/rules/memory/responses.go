@@ -2,6 +2,7 @@ package memory
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -18,9 +19,9 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 		values += len(r.Value)
 	}
 	switch req.Kind {
-	case kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN:
+	case kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN, kvpb.RequestKind_KEYSPACE_WRITE:
 		p.checkWrite(m, req, resp, values)
-	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN:
+	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN, kvpb.RequestKind_KEYSPACE_READ, kvpb.RequestKind_KEYSPACE_WAIT:
 		p.checkRead(resp, values+p.checkPage(resp))
 	case kvpb.RequestKind_WATCH:
 		p.checkWatch(req, resp)
@@ -31,7 +32,7 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 
 func (p place) checkWrite(m *cluster.Member, req *kvpb.Request, resp *kvpb.Response, values int) {
 	// The retry of a transaction may get the response to an attempt that had acknowledged less.
-	if req.Kind == kvpb.RequestKind_WRITE && resp.Code == kvpb.Code_WINDOW_FULL && req.Seq == req.Acked+1 {
+	if req.Kind != kvpb.RequestKind_TXN && resp.Code == kvpb.Code_WINDOW_FULL && req.Seq == req.Acked+1 {
 		p.violate("lowest-request-delayed", "node %d delays request %d of session %d until its client acknowledges results, "+
 			"but the client has acknowledged all earlier ones (MACH-19)", p.node, req.Seq, req.Session)
 	}
@@ -39,8 +40,11 @@ func (p place) checkWrite(m *cluster.Member, req *kvpb.Request, resp *kvpb.Respo
 		return
 	}
 	bound := p.cfg.Limits.MaxResult
-	if req.Kind == kvpb.RequestKind_TXN {
+	switch req.Kind {
+	case kvpb.RequestKind_TXN:
 		bound += p.cfg.Tuning.Txn.ReadBytes
+	case kvpb.RequestKind_KEYSPACE_WRITE:
+		bound = keyspace.DefaultLimits().Result
 	}
 	p.atMost("result", values, bound, "bytes of values in the result of one write")
 	// The apply job releases its results as soon as it has passed them to the clients.

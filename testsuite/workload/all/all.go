@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
+	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
@@ -30,6 +31,7 @@ var Workloads = []workload.Workload{
 	mixed.Workload,
 	bulk.Workload,
 	ranges.Workload,
+	keyspaces.Workload,
 }
 
 func init() {
