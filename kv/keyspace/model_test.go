@@ -3,6 +3,7 @@ package keyspace_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -210,4 +211,20 @@ func (r *modelRun) checkSwept(k modelSpace) {
 		return true
 	}))
 	require.Len(r.t, found, int(records))
+}
+
+// Goal: compaction keeps up with any rate of writes (ETCD-5). Method: each advance of the time has
+// a budget of one record, and follows 20 overwrites and a compaction.
+func TestSweepsOutpaceWrites(t *testing.T) {
+	r := newModelRun(t, 0)
+	k, history := r.spaces[0], []int64{}
+	for range 100 {
+		for range 20 {
+			r.apply(k, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("a")}}})
+		}
+		r.apply(k, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
+		r.advance(time.Second, 1)
+		history = append(history, r.query(k, &etcdpb.Query{Summary: true}).Summaries[0].HistoryBytes)
+	}
+	require.LessOrEqual(t, slices.Max(history[50:]), slices.Max(history[:50]))
 }

@@ -1,0 +1,13 @@
+id: ETCD-07
+title: the revision of a keyspace is stored one command later than its changes
+origin: external
+source: "etcd-io/etcd#13766"
+oracles: [keyspaces, state-hash, node-failure]
+edits:
+  - package: kv/keyspace
+    func: Set.atomically
+    old: 'k.set(kindState, appendNumbers(make([]byte, 0, 64), k.fields()))'
+    new: |-
+      stored := k.state
+      stored.revision = before.revision
+      k.set(kindState, appendNumbers(nil, stored.fields()))

@@ -1,0 +1,16 @@
+id: ETCD-08
+title: a restarted replica derives the revision of a keyspace from its newest change
+origin: external
+source: "etcd-io/etcd#17780, xline-kv/Xline#848"
+oracles: [keyspaces, state-hash]
+edits:
+  - package: kv/keyspace
+    func: Open
+    old: 'from = k.engineKey(kindEnd)'
+    new: |-
+      k.revision = 1
+      _ = k.scan(kindChange, kindReplaced, func(record string, _ []byte) (bool, error) {
+        k.revision = positionOf(record).revision
+        return true, nil
+      })
+      from = k.engineKey(kindEnd)

@@ -1,0 +1,10 @@
+id: ETCD-13
+title: the pages of a range are read at different revisions
+origin: own
+source: "package kv/keyspace, ETCD-3"
+oracles: [keyspaces/range]
+edits:
+  - package: kv/keyspace
+    func: Cursor.Page
+    old: 'page.Revision = c.resp.Header.GetRevision()'
+    new: ''

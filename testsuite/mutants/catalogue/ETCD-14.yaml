@@ -1,0 +1,10 @@
+id: ETCD-14
+title: a renewed lease of a keyspace still expires at its old deadline
+origin: own
+source: "package kv/keyspace, ETCD-4"
+oracles: [keyspaces]
+edits:
+  - package: kv/keyspace
+    func: space.renew
+    old: 'k.startTTL(int64(id), &l, k.timeOfRenewal(now))'
+    new: ''
