@@ -19,8 +19,7 @@ type watcher struct {
 	view
 	// requests wait for their turn. The first may be waiting for its query.
 	requests []*request
-	// awake is set while the stream may have work. It is only asked for any then, so a missing call
-	// of wake shows.
+	// awake is set while a real shell would call Next. At other times the stream must have no work.
 	awake bool
 	// querying is set while the stream waits for Answer, and stalled while the client does not read.
 	querying, stalled bool
@@ -87,38 +86,45 @@ func (w *watcher) inject(c *Call) {
 // step calls the stream once, and reports whether there may be more to do.
 func (w *watcher) step() bool {
 	switch {
-	case len(w.requests) > 0 && w.prepare(w.requests[0]) && !w.stream.Busy():
+	case w.takesRequest():
 		w.execute(w.requests[0])
 		w.requests, w.awake = w.requests[1:], true
 		return true
-	case !w.awake || w.querying || w.stalled:
+	case w.querying || w.stalled:
 		return false
 	}
 	switch resp, q := w.stream.Next(); {
+	case resp == nil && q == nil:
+		w.awake = false
+		return w.takesRequest()
+	case !w.awake:
+		w.violate("watch/asleep", "the stream of client %d of keyspace %q has work, but its hub has not woken it", w.client, w.keyspace)
+		return false
 	case resp != nil:
 		w.receive(resp)
 		if pause := w.pause(w.stall); pause > 0 {
 			w.stalled, w.stall = true, 0
 			w.after(pause, func() { w.stalled = false })
 		}
-	case q != nil:
-		w.answer(q)
 	default:
-		w.awake = false
+		w.answer(q)
 	}
 	return true
 }
 
-// prepare starts the query that a request needs, and reports whether the request is ready.
-func (w *watcher) prepare(r *request) bool {
-	if r.Op != Watch && r.Op != Progress {
-		return true
+// takesRequest reports whether the first request can be executed. It starts the query that the
+// request needs for that.
+func (w *watcher) takesRequest() bool {
+	if len(w.requests) == 0 {
+		return false
 	}
-	if !r.asked {
+	r := w.requests[0]
+	needsQuery := r.Op == Watch || r.Op == Progress
+	if needsQuery && !r.asked {
 		r.asked = true
 		w.query(&etcdpb.Query{}, 0, func(reply *etcdpb.Reply) { r.now, r.asked = reply, reply != nil })
 	}
-	return r.now != nil
+	return (!needsQuery || r.now != nil) && !w.stream.Busy()
 }
 
 func (w *watcher) execute(r *request) {
@@ -149,7 +155,7 @@ func (w *watcher) answer(q *etcdpb.Query) {
 		case reply == nil:
 			w.connect()
 		default:
-			w.querying = false
+			w.querying, w.awake = false, true
 			w.stream.Answer(reply)
 		}
 	})
