@@ -3,6 +3,7 @@ title: a requested progress notification overtakes events
 origin: external
 source: "etcd-io/etcd#15220"
 oracles: [keyspaces/watch/progress]
+quick: true
 edits:
   - package: kv/etcd/stream
     func: Stream.Next

@@ -3,6 +3,7 @@ title: a watch that starts in the future gets progress notifications
 origin: external
 source: "etcd-io/etcd#20221"
 oracles: [keyspaces/watch/progress]
+quick: true
 edits:
   - package: kv/etcd/stream
     func: Hub.covers

@@ -3,6 +3,7 @@ title: a stream whose client does not read loses the events that leave the windo
 origin: external
 source: "etcd-io/etcd#17529, xline-kv/Xline#677"
 oracles: [keyspaces/watch, liveness]
+quick: true
 edits:
   - package: kv/etcd/stream
     func: Hub.eventsFor

@@ -3,6 +3,7 @@ title: a watch that is ahead of its hub moves back, and repeats events
 origin: external
 source: "etcd-io/etcd#15271"
 oracles: [keyspaces/watch]
+quick: true
 edits:
   - package: kv/etcd/stream
     func: Stream.advance

@@ -3,6 +3,7 @@ title: a restarted replica forgets a recent compaction, so only the others rejec
 origin: external
 source: "etcd-io/etcd#18667"
 oracles: [keyspaces, state-hash]
+quick: true
 edits:
   - package: kv/keyspace
     func: Open

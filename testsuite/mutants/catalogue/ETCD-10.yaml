@@ -3,6 +3,7 @@ title: a put inside an open-ended deletion escapes the check for duplicates
 origin: external
 source: "etcd-io/etcd#22445"
 oracles: [keyspaces/entry]
+quick: true
 edits:
   - package: kv/keyspace
     func: writesOf

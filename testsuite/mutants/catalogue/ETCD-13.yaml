@@ -3,6 +3,7 @@ title: the pages of a range are read at different revisions
 origin: own
 source: "package kv/keyspace, ETCD-3"
 oracles: [keyspaces/range]
+quick: true
 edits:
   - package: kv/keyspace
     func: Cursor.Page

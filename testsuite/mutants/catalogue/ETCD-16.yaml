@@ -3,6 +3,7 @@ title: a write to a keyspace is retried without its session
 origin: own
 source: "package kv/client/core"
 oracles: [keyspaces/write]
+quick: true
 edits:
   - package: kv/client/core
     func: op.fillKeyspace

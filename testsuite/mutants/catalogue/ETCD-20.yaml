@@ -2,7 +2,8 @@ id: ETCD-20
 title: a stream that waits for its hub is not woken to report progress
 origin: own
 source: "package kv/etcd/stream, STREAM-4"
-oracles: [liveness]
+oracles: [keyspaces/watch/asleep]
+quick: true
 edits:
   - package: kv/etcd/stream
     func: Hub.Add
