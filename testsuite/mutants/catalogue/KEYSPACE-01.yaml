@@ -1,4 +1,4 @@
-id: ETCD-01
+id: KEYSPACE-01
 title: a sweep removes the deletions at the compacted revision
 origin: external
 source: "etcd-io/etcd#18089, etcd-io/etcd#19179"

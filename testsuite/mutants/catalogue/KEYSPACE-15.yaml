@@ -1,4 +1,4 @@
-id: ETCD-15
+id: KEYSPACE-15
 title: the leases of keyspaces do not keep the lease time running
 origin: own
 source: "package kv/keyspace, ETCD-4"

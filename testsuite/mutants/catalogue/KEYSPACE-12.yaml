@@ -1,4 +1,4 @@
-id: ETCD-12
+id: KEYSPACE-12
 title: later commands of a batch see the writes of a transaction that has failed
 origin: own
 source: "package kv/keyspace, ETCD-2"

@@ -1,4 +1,4 @@
-id: ETCD-06
+id: KEYSPACE-06
 title: a watch that is ahead of its hub moves back, and repeats events
 origin: external
 source: "etcd-io/etcd#15271"

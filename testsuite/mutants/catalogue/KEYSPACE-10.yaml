@@ -1,4 +1,4 @@
-id: ETCD-10
+id: KEYSPACE-10
 title: a put inside an open-ended deletion escapes the check for duplicates
 origin: external
 source: "etcd-io/etcd#22445"

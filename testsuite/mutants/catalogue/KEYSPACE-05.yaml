@@ -1,4 +1,4 @@
-id: ETCD-05
+id: KEYSPACE-05
 title: a stream whose client does not read loses the events that leave the window
 origin: external
 source: "etcd-io/etcd#17529, xline-kv/Xline#677"

@@ -1,4 +1,4 @@
-id: ETCD-04
+id: KEYSPACE-04
 title: a watch that starts in the future gets older events
 origin: external
 source: "etcd-io/etcd#20221"

@@ -1,4 +1,4 @@
-id: ETCD-17
+id: KEYSPACE-17
 title: a deposed leader tells a hub that there are no changes
 origin: own
 source: "package kv/node/front"

@@ -1,4 +1,4 @@
-id: ETCD-02
+id: KEYSPACE-02
 title: a requested progress notification overtakes events
 origin: external
 source: "etcd-io/etcd#15220"

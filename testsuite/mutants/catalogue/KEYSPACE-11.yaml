@@ -1,4 +1,4 @@
-id: ETCD-11
+id: KEYSPACE-11
 title: sweeps are slower than writes
 origin: external
 source: "k3s-io/k3s#10619"

@@ -1,4 +1,4 @@
-id: ETCD-03
+id: KEYSPACE-03
 title: a watch that starts in the future gets progress notifications
 origin: external
 source: "etcd-io/etcd#20221"

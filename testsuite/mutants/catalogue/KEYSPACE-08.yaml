@@ -1,4 +1,4 @@
-id: ETCD-08
+id: KEYSPACE-08
 title: a restarted replica derives the revision of a keyspace from its newest change
 origin: external
 source: "etcd-io/etcd#17780, xline-kv/Xline#848"

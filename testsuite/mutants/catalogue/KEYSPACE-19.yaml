@@ -1,4 +1,4 @@
-id: ETCD-19
+id: KEYSPACE-19
 title: a watch that wants previous values reads a window that has none
 origin: own
 source: "package kv/etcd/stream, STREAM-1"

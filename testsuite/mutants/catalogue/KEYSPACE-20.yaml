@@ -1,4 +1,4 @@
-id: ETCD-20
+id: KEYSPACE-20
 title: a stream that waits for its hub is not woken to report progress
 origin: own
 source: "package kv/etcd/stream, STREAM-4"

@@ -1,4 +1,4 @@
-id: ETCD-13
+id: KEYSPACE-13
 title: the pages of a range are read at different revisions
 origin: own
 source: "package kv/keyspace, ETCD-3"

@@ -1,4 +1,4 @@
-id: ETCD-09
+id: KEYSPACE-09
 title: a restarted replica forgets a recent compaction, so only the others reject a compacted range
 origin: external
 source: "etcd-io/etcd#18667"

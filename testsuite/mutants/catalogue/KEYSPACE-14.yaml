@@ -1,4 +1,4 @@
-id: ETCD-14
+id: KEYSPACE-14
 title: a renewed lease of a keyspace still expires at its old deadline
 origin: own
 source: "package kv/keyspace, ETCD-4"

@@ -1,4 +1,4 @@
-id: ETCD-16
+id: KEYSPACE-16
 title: a write to a keyspace is retried without its session
 origin: own
 source: "package kv/client/core"

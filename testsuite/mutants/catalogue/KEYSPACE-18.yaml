@@ -1,4 +1,4 @@
-id: ETCD-18
+id: KEYSPACE-18
 title: a revision that takes several pages is split without fragments
 origin: own
 source: "package kv/etcd/stream, STREAM-2"

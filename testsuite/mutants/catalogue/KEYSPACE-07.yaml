@@ -1,4 +1,4 @@
-id: ETCD-07
+id: KEYSPACE-07
 title: the revision of a keyspace is stored one command later than its changes
 origin: external
 source: "etcd-io/etcd#13766"
