@@ -7,5 +7,5 @@ oracles: [recovery/version-reused, recovery/fencing-token]
 edits:
   - package: kv/recovery
     func: conversion.adopt
-    old: 'c.at.Now), machine.MaxRestoreBase))'
-    new: 'c.at.Now), m.Newest()))'
+    old: 'c.at.Now), machine.MaxRestoreBase)'
+    new: 'c.at.Now), m.Newest())'
