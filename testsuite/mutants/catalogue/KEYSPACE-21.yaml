@@ -1,5 +1,5 @@
 # A user who may read one key can watch, or read, all keys from it on.
-id: ETCD-21
+id: KEYSPACE-21
 title: the permission for one key allows an open-ended watch from it
 origin: external
 source: "etcd 3.7.0: permissions of open-ended watches"

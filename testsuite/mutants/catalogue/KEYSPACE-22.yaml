@@ -1,5 +1,5 @@
 # A client that is told "no leader" may repeat its write, which then takes effect twice.
-id: ETCD-22
+id: KEYSPACE-22
 title: etcd's API reports a write whose outcome is unknown as not applied
 origin: own
 source: no system in particular

@@ -1,5 +1,5 @@
 # A client that takes entries from a queue by deleting them loses the entries.
-id: ETCD-23
+id: KEYSPACE-23
 title: a deletion through etcd's API does not return the previous values
 origin: own
 source: no system in particular
