@@ -15,7 +15,7 @@ type txn struct {
 	// outcomes are the results of the comparisons of the transactions that are still to be
 	// executed, in that order.
 	outcomes []bool
-	changes int
+	changes  int
 	// The remaining fields count against the limits.
 	deleted, examined, result int
 }
