@@ -42,8 +42,10 @@ func TestOnlyNativeStoresRunAllWorkloads(t *testing.T) {
 	var rec scenario.Record
 	(&workloads{run: &Run{Plan: p}}).describe(&rec)
 	_, listed := rec.Judge()
-	require.Empty(t, listed.Skipped)
-	describeClients(&rec, p, &many{})
-	_, listed = rec.Judge()
+	require.Len(t, listed.Skipped, 1)
+	require.Contains(t, listed.Skipped[0], "keyspaces: ", "only the simulation has this workload")
+	var other scenario.Record
+	describeClients(&other, p, &many{})
+	_, listed = other.Judge()
 	require.Len(t, listed.Skipped, len(all.Workloads)-1, "all but the registers are listed")
 }

@@ -14,7 +14,7 @@ import (
 func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans, clients.OracleStore,
-		clients.OracleHotKeys, clients.OracleRangeDeletes, inprocess.OracleKeyspace,
+		clients.OracleHotKeys, clients.OracleRangeDeletes, inprocess.OracleKeyspace, inprocess.OracleEtcd,
 		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
 		inprocess.OracleLeaks, inprocess.OracleRedisDialog, inprocess.OracleRestart, inprocess.OracleTimer,
 	}, mutants.ShellOracles)
