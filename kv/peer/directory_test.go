@@ -229,6 +229,7 @@ func TestTwoProcessesWithOneIDAreReported(t *testing.T) {
 	end2 := connectUnknown(t, client, &kvpb.Hello{From: 5, To: 1, Store: 11, Channel: 1})
 	connectUnknown(t, client, &kvpb.Hello{From: 6, To: 1, Store: 12})
 	connectUnknown(t, client, &kvpb.Hello{From: 5, To: 1, Store: 0})
+	eventually(t, func() bool { return len(s.deliveries(t)) == 4 }) // the end of a stream drops unread frames
 	end()
 	end2()
 	eventually(t, func() bool { return s.openStreams() == 2 })
