@@ -3,7 +3,6 @@ title: a sweep removes the deletions at the compacted revision
 origin: external
 source: "etcd-io/etcd#18089, etcd-io/etcd#19179"
 oracles: [keyspaces/watch, liveness]
-quick: true
 edits:
   - package: kv/keyspace
     func: space.sweep

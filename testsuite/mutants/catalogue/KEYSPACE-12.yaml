@@ -3,7 +3,6 @@ title: later commands of a batch see the writes of a transaction that has failed
 origin: own
 source: "package kv/keyspace, ETCD-2"
 oracles: [keyspaces, state-hash, node-failure]
-quick: true
 edits:
   - package: kv/keyspace
     func: Set.atomically

@@ -3,7 +3,6 @@ title: a watch that wants previous values reads a window that has none
 origin: own
 source: "package kv/etcd/stream, STREAM-1"
 oracles: [keyspaces/watch/events]
-quick: true
 edits:
   - package: kv/etcd/stream
     func: Hub.eventsFor
