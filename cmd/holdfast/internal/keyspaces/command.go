@@ -94,7 +94,7 @@ func (s *commands) listCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List keyspaces",
-		Long: "List the keyspaces that have been served or written to. SIZE is that of the current keys and values, and HISTORY what\n" +
+		Long: "List the keyspaces that have been served or written to. SIZE counts the current keys and values, and HISTORY what\n" +
 			"a compaction can free. A keyspace that is LOADING serves no clients until its import or update has finished. With\n" +
 			"-o raw only the names are printed.",
 		Example: "  holdfast keyspace list",

@@ -24,7 +24,7 @@ type etcdDump struct {
 	found int64
 	// keys counts the keys, and values those that have a value.
 	keys, values int
-	// revision is that of the header. It is only read for Options.Records.
+	// revision is the revision in the header. It is only read for Options.Records.
 	revision int64
 }
 
