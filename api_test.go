@@ -105,6 +105,10 @@ func (a api) named(n *types.Named) {
 	switch u := n.Underlying().(type) {
 	case *types.Struct:
 		a.add("type %s struct", name)
+		// An unexported field can break the programs that use == on the type, or use it as a map key.
+		if types.Comparable(n) {
+			a.add("type %s comparable", name)
+		}
 	case *types.Interface:
 		a.add("type %s interface", name)
 	default:

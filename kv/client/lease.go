@@ -27,8 +27,9 @@ type Lease struct {
 	core *core.Lease
 	id   uint64
 	// unsure has the keys of the writes that are in progress or have an unknown outcome. They may
-	// create parts that core does not know. keeper.mu guards it.
-	unsure map[string]int
+	// create parts that core does not know. keeper.mu guards it. It is a pointer so that Lease is
+	// comparable.
+	unsure *map[string]int
 }
 
 // minTTL leaves enough time for several attempts to renew a lease.
@@ -42,7 +43,7 @@ func (c *Client) Lease(ttl time.Duration) (*Lease, error) {
 		return nil, err
 	}
 	l := core.NewLease(spec)
-	return &Lease{keeper: c.keep(l), core: l, id: spec.ID, unsure: map[string]int{}}, nil
+	return &Lease{keeper: c.keep(l), core: l, id: spec.ID, unsure: &map[string]int{}}, nil
 }
 
 func (c *Client) leaseSpec(ttl time.Duration) (core.LeaseSpec, error) {
@@ -72,7 +73,7 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	op := l.core.Store(now, item)
 	ended := l.core.Ended(now) || l.held.Err() != nil
 	if !ended {
-		l.unsure[string(item.Key)]++
+		(*l.unsure)[string(item.Key)]++
 	}
 	l.mu.Unlock()
 	if ended {
@@ -113,9 +114,9 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 
 // settle removes a write from l.unsure.
 func (l *Lease) settle(key []byte) {
-	l.unsure[string(key)]--
-	if l.unsure[string(key)] == 0 {
-		delete(l.unsure, string(key))
+	(*l.unsure)[string(key)]--
+	if (*l.unsure)[string(key)] == 0 {
+		delete(*l.unsure, string(key))
 	}
 }
 
@@ -128,7 +129,7 @@ func (l *Lease) Close(ctx context.Context) error {
 	for _, op := range l.core.End() {
 		keys = append(keys, op.Key)
 	}
-	for key := range l.unsure {
+	for key := range *l.unsure {
 		keys = append(keys, []byte(key))
 	}
 	l.mu.Unlock()
