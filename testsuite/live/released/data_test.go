@@ -15,10 +15,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The commits of the released versions.
-const firstRelease, secondRelease, thirdRelease = "5506c95", "ec1f492", "edcdb9d7"
+// The commits of the released versions. .ci/nightly reads newestRelease.
+const (
+	firstRelease  = "5506c95"
+	secondRelease = "ec1f492"
+	thirdRelease  = "edcdb9d7"
+	newestRelease = "c365d486"
+)
 
-var releases = []string{firstRelease, secondRelease, thirdRelease}
+// newestLevel is the highest feature level of the newest release.
+const newestLevel = 8
+
+var releases = []string{firstRelease, secondRelease, thirdRelease, newestRelease}
 
 // set is the data of one released cluster of three nodes.
 type set struct {
@@ -43,16 +51,18 @@ var erased = []string{"probe", "user/140", "user/141", "user/142", "user/143", "
 var compactSoon = []string{"--compact-size", "64KiB"}
 
 var (
-	shardedSet = set{commit: secondRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased}
+	shardedSet = set{commit: newestRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased}
 	sets       = []set{
 		{commit: firstRelease, name: "killed", partitions: 16, erased: erased, killed: true},
 		{commit: firstRelease, name: "clean", partitions: 16, flags: compactSoon, erased: erased},
 		{commit: firstRelease, name: "onegroup", partitions: 0, erased: erased, killed: true},
-		shardedSet,
+		{commit: secondRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
 		{commit: secondRelease, name: "onegroup", partitions: 0, erased: erased, killed: true},
 		{commit: secondRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 		{commit: thirdRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
 		{commit: thirdRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
+		shardedSet,
+		{commit: newestRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 	}
 )
 
@@ -66,6 +76,9 @@ func (s set) hasFullBackups() bool { return s.hasFeatures() && s.commit != secon
 
 // hasStoreLease reports whether the set has a lease and a lock of the gRPC service Store.
 func (s set) hasStoreLease() bool { return s.hasFullBackups() && !s.secure }
+
+// hasKeyspaces reports whether the set and its backups have keyspaces of etcd's API.
+func (s set) hasKeyspaces() bool { return s.hasFullBackups() && s.commit != thirdRelease }
 
 // entry is what a key has.
 type entry struct {

@@ -133,6 +133,7 @@ func TestReleasedBackupsAreRestored(t *testing.T) {
 			require.NoError(t, c.StartAll(ctx, 1))
 			restored, user := c.run(ctx, t, "backup", "restore", c.path("backups")), c.dial(ctx, t, c.operator)
 			requireKeys(ctx, t, user, want, s.erased)
+			c.keyspaces.each(ctx, t, c.operator, keyspace.requireRestored)
 			if !s.hasFullBackups() {
 				require.Contains(t, restored.Stderr, "warning")
 				return

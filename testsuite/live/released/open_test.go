@@ -15,8 +15,8 @@ import (
 // deleted keys stay deleted, and the cluster takes writes and restarts. Method: three processes on
 // copies of the released directories, at other addresses than those which the directories name. All
 // keys are read, some are written, deleted and compared by their old versions, all nodes are
-// killed, and all is read again. Newer releases also left TTLs, leases, locks, counters, users
-// and a watch position.
+// killed, and all is read again. Newer releases also left TTLs, leases, locks, counters, users,
+// keyspaces and a watch position.
 func TestReleasedDataOpens(t *testing.T) {
 	binary := today(t)
 	for _, s := range sets {
@@ -49,6 +49,7 @@ func TestReleasedDataOpens(t *testing.T) {
 			require.NoError(t, c.Kill9(ctx, c.Ids()...))
 			require.NoError(t, c.StartAll(ctx, c.Ids()...))
 			requireKeys(ctx, t, user, want, append(s.erased, "user/1"))
+			c.keyspaces.each(ctx, t, c.operator, keyspace.requireOpened)
 			if s.hasStoreLease() {
 				requireStoreLease(ctx, t, c.Addresses()[0], dir)
 			}

@@ -29,7 +29,7 @@ var rewriteOutput = flag.Bool("rewrite-output", false, "add the output of the ne
 var scripted = []string{
 	"status", "version", "get user/3", "get nothing", "put a 1", "put a 1 b 2", "cas a 2 --expect-value 1", "cas a 2 --expect-value 1",
 	"erase b", "scan --limit 3", "config show", "cluster status", "cluster nodes", "cluster partitions", "cluster ring",
-	"incr visits", "put t 1 --ttl 1h", "ttl t", "expire t 2h", "persist t", "delete t", "lease list",
+	"incr visits", "put t 1 --ttl 1h", "ttl t", "expire t 2h", "persist t", "delete t", "lease list", "keyspace list",
 	"bench --duration 1s --clients 2 --ops all --keys 5 --record HISTORY", "check history HISTORY",
 }
 
@@ -88,7 +88,7 @@ func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary, metrics
 func TestReleasedOutputStays(t *testing.T) {
 	binary := today(t)
 	if *rewriteOutput {
-		binary = releasedPrograms(t)[releases[len(releases)-1]]
+		binary = releasedPrograms(t)[newestRelease]
 	}
 	t.Parallel()
 	ctx := patience(t, 5*time.Minute)
@@ -98,7 +98,7 @@ func TestReleasedOutputStays(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
 	metrics := testport.Address(t)
-	require.NoError(t, c.Start(ctx, 1, "--metrics-addr", metrics))
+	require.NoError(t, c.Start(ctx, 1, append(shardedSet.keyspacePorts(t).flags(1), "--metrics-addr", metrics)...))
 	require.NoError(t, c.StartAll(ctx, 2, 3))
 	require.NoError(t, c.AtRest(ctx, c.Ids()...))
 

@@ -28,8 +28,7 @@ func releasedPrograms(t *testing.T) map[string]string {
 			programs[commit] = buildRelease(t, commit)
 		}
 	case "newest":
-		commit := releases[len(releases)-1]
-		programs[commit] = buildRelease(t, commit)
+		programs[newestRelease] = buildRelease(t, newestRelease)
 	default:
 		for item := range strings.SplitSeq(list, ",") {
 			commit, path, _ := strings.Cut(item, "=")

@@ -24,7 +24,7 @@ import (
 var record = flag.String("record", "", "write testdata/COMMIT.tar.zst with the program of this released commit")
 
 // TestRecordRelease has a released program write its sets. Only that program's commands and
-// its gRPC service touch the data.
+// its gRPC services touch the data.
 func TestRecordRelease(t *testing.T) {
 	if *record == "" {
 		t.Skip("only for a release: see CONTRIBUTING.md")
@@ -75,6 +75,7 @@ func (s set) record(t *testing.T, binary, root string) {
 	if s.hasStoreLease() {
 		recordStoreLease(ctx, t, c)
 	}
+	c.keyspaces.each(ctx, t, c.operator, keyspace.recordStart)
 	require.NoError(t, os.Mkdir(c.path("backups"), 0o700))
 	run("backup", "create", c.path("backups"), "--rate", "0")
 
@@ -83,6 +84,7 @@ func (s set) record(t *testing.T, binary, root string) {
 	for _, key := range erased {
 		run("delete", key)
 	}
+	c.keyspaces.each(ctx, t, c.operator, keyspace.recordRest)
 	recordWatch(ctx, t, c)
 	run("put", missedKey, "after the position")
 	run("backup", "create", c.path("backups"), "--rate", "0")

@@ -24,20 +24,25 @@ type site struct {
 	*live.Cluster
 	binary, dir string
 	// operator is the directory with the operator's certificate, "" in an insecure cluster.
-	operator string
+	operator  string
+	keyspaces keyspacePorts
 }
 
 // newSite prepares a cluster like that of the set, and starts nothing.
 func (s set) newSite(t *testing.T, binary, dir string, nodes int) *site {
 	t.Helper()
-	c := &site{binary: binary, dir: dir}
+	c := &site{binary: binary, dir: dir, keyspaces: s.keyspacePorts(t)}
 	cfg := live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: nodes, Partitions: s.partitions, Flags: s.flags}
 	if s.secure {
 		c.operator = c.path("certs/operator")
 		cfg.TLSDir = c.operator
-		cfg.Command = func(l *live.Cluster, id uint64) (string, []string) {
-			return binary, l.Args(id, "--tls-dir", c.path(fmt.Sprint("certs/node-", id)))
+	}
+	cfg.Command = func(l *live.Cluster, id uint64) (string, []string) {
+		flags := c.keyspaces.flags(id)
+		if s.secure {
+			flags = append(flags, "--tls-dir", c.path(fmt.Sprint("certs/node-", id)))
 		}
+		return binary, l.Args(id, flags...)
 	}
 	var err error
 	c.Cluster, err = live.NewCluster(cfg)

@@ -95,7 +95,7 @@ func (m *mixed) requireRefused(ctx context.Context, t *testing.T, id uint64, pro
 // were away get snapshots from the other program. Today's client and the released one write their
 // histories, which are checked; the states of replicas are compared all the while. The feature
 // level cannot be raised before all nodes run today's program; afterwards the released one refuses
-// the data.
+// the data, unless it has the same level.
 func TestClusterIsUpgradedNodeByNode(t *testing.T) {
 	programs, binary := releasedPrograms(t), today(t)
 	for _, s := range sets {
@@ -114,10 +114,14 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	dir := t.TempDir()
 	want := s.unpack(t, dir)
 	m := &mixed{set: s, programs: map[uint64]string{1: old, 2: old, 3: old}}
+	keyspaces := s.keyspacePorts(t)
+	hasNewLevel := s.commit != newestRelease || feature.MaxLevel > newestLevel
 	var err error
 	m.Cluster, err = live.NewCluster(live.ClusterConfig{
 		Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: s.partitions, Flags: compactSoon,
-		Command: func(c *live.Cluster, id uint64) (string, []string) { return m.programs[id], c.Args(id) },
+		Command: func(c *live.Cluster, id uint64) (string, []string) {
+			return m.programs[id], c.Args(id, keyspaces.flags(id)...)
+		},
 	})
 	require.NoError(t, err)
 	defer func() {
@@ -141,8 +145,12 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	m.restart(ctx, t, 1, binary, m.Stop)
 	m.restart(ctx, t, 2, binary, m.Kill9)
 	m.restart(ctx, t, 2, old, m.Stop)
-	early := m.raise(ctx, t, binary, "--wait", "2s")
-	require.NotZero(t, early.Code, early)
+	if hasNewLevel {
+		early := m.raise(ctx, t, binary, "--wait", "2s")
+		require.NotZero(t, early.Code, early)
+	}
+	// Both programs apply these changes, and must arrive at the same state.
+	keyspaces.each(ctx, t, "", keyspace.requireOpened)
 	m.restart(ctx, t, 3, binary, m.Stop)
 	m.restart(ctx, t, 1, old, m.Kill9)
 	m.restart(ctx, t, 1, binary, m.Stop)
@@ -150,7 +158,11 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	raised := m.raise(ctx, t, binary)
 	require.Zero(t, raised.Code, raised)
 	require.Contains(t, raised.Stdout, fmt.Sprintf("feature level %d.", feature.MaxLevel))
-	m.requireRefused(ctx, t, 3, old)
+	if hasNewLevel {
+		m.requireRefused(ctx, t, 3, old)
+	} else {
+		m.restart(ctx, t, 3, old, m.Stop)
+	}
 	m.settle(ctx, t)
 	m.work(ctx, t)
 

@@ -1,0 +1,169 @@
+package released
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+)
+
+// Each recorded keyspace has this lease, and a history from compactedRevision to lastRevision.
+const (
+	keyspaceLease     = 77
+	compactedRevision = 3
+	lastRevision      = 7
+)
+
+// keyspacePorts has the addresses at which node 1 serves the keyspaces of a set, by their names.
+type keyspacePorts map[string]string
+
+func (s set) keyspacePorts(t *testing.T) keyspacePorts {
+	if !s.hasKeyspaces() {
+		return nil
+	}
+	return keyspacePorts{"default": testport.Address(t), "k8s": testport.Address(t)}
+}
+
+func (p keyspacePorts) flags(node uint64) (flags []string) {
+	if node != 1 {
+		return nil
+	}
+	for name, address := range p {
+		flags = append(flags, "--etcd-listen", name+"="+address)
+	}
+	return flags
+}
+
+// keyspace is a client of one keyspace, whose calls must succeed.
+type keyspace struct {
+	etcdtest.Client
+	ctx  context.Context
+	t    *testing.T
+	name string
+}
+
+// each calls fn for each keyspace once it is served. tlsDir is empty in an insecure cluster.
+func (p keyspacePorts) each(ctx context.Context, t *testing.T, tlsDir string, fn func(keyspace)) {
+	dial := new(net.Dialer).DialContext
+	if tlsDir != "" {
+		cert, err := tls.LoadX509KeyPair(filepath.Join(tlsDir, "tls.crt"), filepath.Join(tlsDir, "tls.key"))
+		require.NoError(t, err)
+		ca, err := os.ReadFile(filepath.Join(tlsDir, "ca.crt"))
+		require.NoError(t, err)
+		cfg := &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: x509.NewCertPool(), NextProtos: []string{"h2"}}
+		cfg.RootCAs.AppendCertsFromPEM(ca)
+		dial = (&tls.Dialer{Config: cfg}).DialContext
+	}
+	for name, address := range p {
+		c, err := etcdtest.Dial(address, func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) })
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		k := keyspace{c, ctx, t, name}
+		k.list(0)
+		fn(k)
+	}
+}
+
+// call repeats a request while the cluster is unavailable, as it may be on a busy machine.
+func (k keyspace) call(m etcdtest.Method, req, resp proto.Message) error {
+	for {
+		err := k.Call(k.ctx, m, req, resp)
+		if status.Code(err) != codes.Unavailable || k.ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (k keyspace) put(key, value string, lease int64) (revision int64) {
+	var resp etcdpb.PutResponse
+	require.NoError(k.t, k.call(etcdtest.Put, &etcdpb.PutRequest{Key: []byte(key), Value: []byte(value), Lease: lease}, &resp))
+	return resp.Header.Revision
+}
+
+func allKeysAt(revision int64) *etcdpb.RangeRequest {
+	return &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision}
+}
+
+// list describes the keys at a revision, with the revisions that created and last changed them.
+func (k keyspace) list(revision int64) (keys []string) {
+	var resp etcdpb.RangeResponse
+	require.NoError(k.t, k.call(etcdtest.Range, allKeysAt(revision), &resp))
+	for _, kv := range resp.Kvs {
+		keys = append(keys, fmt.Sprintf("%s=%s %d-%d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision))
+	}
+	return keys
+}
+
+// recordStart makes the changes that precede the full backup.
+func (k keyspace) recordStart() {
+	grant := &etcdpb.LeaseGrantRequest{ID: keyspaceLease, TTL: int64(longTTL.Seconds())}
+	require.NoError(k.t, k.call(etcdtest.Grant, grant, &etcdpb.LeaseResponse{}))
+	k.put("config", "first", 0)
+	k.put("config", "second", 0)
+	k.put("gone", "soon", 0)
+	k.put("member", "alive", keyspaceLease)
+}
+
+// recordRest makes the changes that precede the incremental backup.
+func (k keyspace) recordRest() {
+	require.NoError(k.t, k.call(etcdtest.DeleteRange, &etcdpb.DeleteRangeRequest{Key: []byte("gone")}, &etcdpb.DeleteRangeResponse{}))
+	require.EqualValues(k.t, lastRevision, k.put("config", k.name, 0))
+	require.NoError(k.t, k.call(etcdtest.Compact, &etcdpb.CompactionRequest{Revision: compactedRevision}, &etcdpb.PutResponse{}))
+}
+
+// requireOpened checks the history, the keys and the lease.
+func (k keyspace) requireOpened() {
+	k.requireCompacted(compactedRevision - 1)
+	require.Equal(k.t, []string{"config=second 2-3", "gone=soon 4-4"}, k.list(4))
+	watch := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: 5, PrevKv: true}
+	next, err := k.Open(k.ctx, etcdtest.Watch, &etcdpb.WatchRequest{CreateRequest: watch})
+	require.NoError(k.t, err)
+	var events []string
+	for len(events) < 3 {
+		var resp etcdpb.WatchResponse
+		require.NoError(k.t, next(&resp))
+		for _, e := range resp.Events {
+			events = append(events, fmt.Sprintf("%v %s (%s)", e.Type, e.Kv.Key, e.PrevKv.GetValue()))
+		}
+	}
+	require.Equal(k.t, []string{"PUT member ()", "DELETE gone (soon)", "PUT config (second)"}, events)
+	k.requireKeysAndLease()
+}
+
+// requireRestored checks the keys and the lease. A backup has no history.
+func (k keyspace) requireRestored() {
+	k.requireCompacted(lastRevision)
+	k.requireKeysAndLease()
+}
+
+func (k keyspace) requireCompacted(revision int64) {
+	err := k.call(etcdtest.Range, allKeysAt(revision), &etcdpb.RangeResponse{})
+	require.ErrorContains(k.t, err, "compacted")
+}
+
+func (k keyspace) requireKeysAndLease() {
+	config := "config=" + k.name + " 2-7"
+	require.Equal(k.t, []string{config, "member=alive 5-5"}, k.list(0))
+	var lease etcdpb.LeaseResponse
+	require.NoError(k.t, k.call(etcdtest.TimeToLive, &etcdpb.LeaseRequest{ID: keyspaceLease}, &lease))
+	require.InEpsilon(k.t, longTTL.Seconds(), lease.TTL, 0.01)
+	// A repeated revocation fails, so only the keys show its outcome.
+	err := k.call(etcdtest.Revoke, &etcdpb.LeaseRequest{ID: keyspaceLease}, &lease)
+	require.Equal(k.t, []string{config}, k.list(0), err)
+	require.Greater(k.t, k.put("new", "today", 0), int64(lastRevision+1))
+}
