@@ -1,10 +1,8 @@
 package redis
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
@@ -60,6 +58,8 @@ type transaction struct {
 	// watched are the conditions of EXEC. watchFailed is set if a WATCH has failed.
 	watched     []client.Item
 	watchFailed bool
+	// isWatched has the keys of watched.
+	isWatched map[string]bool
 }
 
 // queued is a command between MULTI and EXEC. Once the transaction is prepared, the command has
@@ -169,10 +169,10 @@ func (c *conn) watch(args [][]byte, r *reply) {
 // unwatched returns the distinct keys that are not watched yet, but at most one more than
 // maxWatched. A key that is watched again keeps its first version.
 func (t *transaction) unwatched(keys [][]byte) (fresh [][]byte) {
+	seen := map[string]bool{}
 	for _, key := range keys {
-		isKey := func(other []byte) bool { return bytes.Equal(other, key) }
-		if len(fresh) <= maxWatched && !slices.ContainsFunc(fresh, isKey) &&
-			!slices.ContainsFunc(t.watched, func(it client.Item) bool { return isKey(it.Key) }) {
+		if len(fresh) <= maxWatched && !seen[string(key)] && !t.isWatched[string(key)] {
+			seen[string(key)] = true
 			fresh = append(fresh, key)
 		}
 	}
@@ -183,7 +183,7 @@ func (t *transaction) unwatched(keys [][]byte) (fresh [][]byte) {
 func (c *conn) addWatched(ctx context.Context, keys [][]byte) error {
 	size := int64(0)
 	for _, key := range keys {
-		size += int64(len(key)) + argOverhead
+		size += 2*int64(len(key)) + argOverhead
 	}
 	if !c.held.TryAdd(size, maxHeld) {
 		return errNoMemory
@@ -196,7 +196,11 @@ func (c *conn) addWatched(ctx context.Context, keys [][]byte) error {
 		return m.explain(err)
 	}
 	c.txn.held += size
+	if c.txn.isWatched == nil {
+		c.txn.isWatched = map[string]bool{}
+	}
 	for i, key := range keys {
+		c.txn.isWatched[string(key)] = true
 		it := client.Item{Kind: client.KindRequireAbsent, Key: key}
 		if now[i].Found {
 			it.Kind, it.ExpectVersion = client.KindRequireVersion, now[i].Version

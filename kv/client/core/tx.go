@@ -23,6 +23,8 @@ type Tx struct {
 	lists    txLists
 	// reread is set if a key was read a second time to get its TTL.
 	reread bool
+	// usage covers keys. It is kept up to date because scripts ask for it after every command.
+	usage TxUsage
 }
 
 // txKey is a key as the transaction function sees it.
@@ -51,6 +53,8 @@ func (t *Tx) at(key []byte) *txKey {
 		}
 		t.byName[string(key)] = k
 		t.keys = append(t.keys, k)
+		t.usage.Keys++
+		t.usage.Bytes += len(key)
 	}
 	return k
 }
@@ -87,7 +91,7 @@ func (t *Tx) Read(key []byte, r *ItemResult) {
 	k.known = true
 	k.require(r)
 	if r.Found {
-		k.value = append([]byte{}, r.Value...)
+		t.update(k, append([]byte{}, r.Value...), k.writes)
 	}
 }
 
@@ -142,15 +146,16 @@ func (t *Tx) PutKeepTTL(key, value []byte) {
 // Put stores value under key with a TTL, or without expiry if ttl is 0.
 func (t *Tx) Put(key, value []byte, ttl time.Duration) {
 	k := t.at(key)
-	k.value, k.known = append([]byte{}, value...), true
-	k.writes = []Item{{Kind: Put, Key: k.key, Value: k.value, TTL: ttl}}
+	k.known = true
+	own := append([]byte{}, value...)
+	t.update(k, own, []Item{{Kind: Put, Key: k.key, Value: own, TTL: ttl}})
 }
 
 // Delete removes key.
 func (t *Tx) Delete(key []byte) {
 	k := t.at(key)
-	k.value, k.known = nil, true
-	k.writes = []Item{{Kind: Delete, Key: k.key}}
+	k.known = true
+	t.update(k, nil, []Item{{Kind: Delete, Key: k.key}})
 }
 
 // Erase is an alias of Delete.
@@ -159,8 +164,8 @@ func (t *Tx) Erase(key []byte) { t.Delete(key) }
 // Increment adds delta to the integer under key, without reading it.
 func (t *Tx) Increment(key []byte, delta int64) {
 	k := t.at(key)
-	k.value, k.known = nil, false
-	k.writes = append(k.writes, Item{Kind: Increment, Key: k.key, Delta: delta})
+	k.known = false
+	t.update(k, nil, append(k.writes, Item{Kind: Increment, Key: k.key, Delta: delta}))
 }
 
 // Require adds a condition, which is an item of kind RequireVersion, RequireValue or RequireAbsent.

@@ -71,7 +71,7 @@ func (r *TxnRun) UseCopy(from *Tx) {
 	a := &r.attempt
 	a.copy = from
 	for _, s := range from.lists.seen { // the rest of a fetched range was not validated
-		a.tx.lists.fetched = append(a.tx.lists.fetched, &fetchedRange{keys: s.keys, pairs: s.source.within(s.keys), hasValues: s.source.hasValues})
+		a.tx.lists.add(&fetchedRange{keys: s.keys, pairs: s.source.within(s.keys), hasValues: s.source.hasValues})
 	}
 }
 

@@ -14,8 +14,9 @@ const MaxTxnListKeys = kvop.MaxRangeKeys
 
 // txLists is what an attempt knows about ranges of keys (CORE-30).
 type txLists struct {
-	// fetched are the results of the attempt's List operations.
+	// fetched are the results of the attempt's List operations, and bytes is their size.
 	fetched []*fetchedRange
+	bytes   int
 	// seen are the parts of them that the function has seen, which must not change.
 	seen []seenRange
 }
@@ -71,7 +72,12 @@ func (l *txLists) record(spec *ListSpec, r *Result) {
 	if spec.Reverse {
 		slices.Reverse(f.pairs)
 	}
+	l.add(f)
+}
+
+func (l *txLists) add(f *fetchedRange) {
 	l.fetched = append(l.fetched, f)
+	l.bytes += pairBytes(f.pairs)
 }
 
 // protect makes the attempt depend on a part of a fetched range.
@@ -165,9 +171,11 @@ func (t *Tx) List(spec *ListSpec) (r Result, known bool, err error) {
 func (t *Tx) listFrom(f *fetchedRange, spec *ListSpec) (r Result, known bool, err error) {
 	keys := spec.Range()
 	stored := f.within(keys)
-	pairs := t.withOwnWrites(stored, keys.Intersect(f.keys), spec)
-	r.Count = len(pairs)
-	if !spec.CountOnly {
+	var pairs []Pair
+	if spec.CountOnly {
+		r.Count = len(stored) + t.keysAdded(f, keys.Intersect(f.keys))
+	} else {
+		pairs = t.withOwnWrites(stored, keys.Intersect(f.keys), spec)
 		r.Count = spec.Fitting(pairs)
 	}
 	r.More = r.Count < len(pairs)
@@ -190,6 +198,20 @@ func (t *Tx) listFrom(f *fetchedRange, spec *ListSpec) (r Result, known bool, er
 		return Result{}, false, err
 	}
 	return r, true, nil
+}
+
+// keysAdded returns by how much the attempt's writes change the number of keys in a part of f.
+func (t *Tx) keysAdded(f *fetchedRange, keys kvop.Range) (added int) {
+	for _, k := range t.keys {
+		if len(k.writes) == 0 || !keys.Contains(k.key) {
+			continue
+		}
+		added -= len(f.within(kvop.Range{From: k.key, To: kvop.Successor(k.key)}))
+		if !k.deleted() {
+			added++
+		}
+	}
+	return added
 }
 
 // withOwnWrites returns the stored pairs of a range with the attempt's writes, in the order and the

@@ -13,15 +13,15 @@ type TxUsage struct {
 
 // Usage returns the size of the attempt. It takes time in proportion to the number of keys.
 func (t *Tx) Usage() TxUsage {
-	u := TxUsage{Keys: len(t.keys)}
-	for _, k := range t.keys {
-		u.Writes += len(k.writes)
-		u.Bytes += len(k.key) + len(k.value)
-	}
-	for _, f := range t.lists.fetched {
-		for i := range f.pairs {
-			u.Bytes += len(f.pairs[i].Key) + len(f.pairs[i].Value)
-		}
-	}
+	u := t.usage
+	u.Bytes += t.lists.bytes
 	return u
+}
+
+// update replaces the value and the buffered writes of a key.
+func (t *Tx) update(k *txKey, value []byte, writes []Item) {
+	t.usage.Bytes += len(value) - len(k.value)
+	t.usage.Writes += len(writes) - len(k.writes)
+	k.value = value
+	k.writes = writes
 }
