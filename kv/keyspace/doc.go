@@ -28,7 +28,8 @@
 //	        keys are deleted in one revision, by the same entry.
 //	ETCD-5  Sweeps delete at least as many changes as are made meanwhile, and a keyspace compacts
 //	        itself when its history exceeds a limit.
-//	ETCD-6  The work and the result of each request are bounded.
+//	ETCD-6  The work and the result of each request are bounded. The work grows about linearly with
+//	        the records that the request examines and changes, whatever else is in its batch.
 //	ETCD-7  After a restore or a recovery, the revisions of every keyspace exceed those of the old
 //	        cluster, and all older ones are compacted.
 package keyspace

@@ -95,6 +95,29 @@ func (k *space) forget(c *change) error {
 	return err
 }
 
+// narrow returns the part of the history in [from, to) that a request has to scan. If one revision
+// changes many keys, the watches of single keys must not each read all of it (ETCD-6).
+func (k *space) narrow(req *etcdpb.ChangesRequest, from, to position) (first, end position, err error) {
+	if len(req.Key) == 0 || len(req.RangeEnd) > 0 {
+		return from, to, nil
+	}
+	newest, err := k.head(req.Key)
+	if err != nil || newest.at.key() < from.key() {
+		return from, from, err
+	}
+	// The newest change is the only one unless another has replaced a version, or written one.
+	first = newest.at
+	err = k.scan(replacedKey(req.Key, from.revision), replacedKey(req.Key, never), func(record string, value []byte) (bool, error) {
+		var old head
+		err := decodeNumbers(record, value, old.fields())
+		if old.at.revision >= from.revision || record != replacedKey(req.Key, newest.at.revision) {
+			first = from
+		}
+		return false, err
+	})
+	return first, position{newest.at.revision, newest.at.index + 1}, err
+}
+
 // changes reads a page of the history. It ends between two revisions, unless one of them fills it
 // twice.
 func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Reply) error {
@@ -113,7 +136,11 @@ func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Repl
 	var previous []head
 	// passed is the size of all changes that were examined, and bytes that of the selected ones.
 	next, examined, passed, selected := position{revision: k.revision + 1}, 0, 0, 0
-	err := k.scan(from.key(), next.key(), func(record string, value []byte) (bool, error) {
+	first, end, err := k.narrow(req, from, next)
+	if err != nil {
+		return err
+	}
+	err = k.scan(first.key(), end.key(), func(record string, value []byte) (bool, error) {
 		c, err := decodeChange(record, value)
 		pages := max(examined/size, passed/(16*pageBytes), selected/pageBytes)
 		if pages > 1 || pages > 0 && c.head.at.index == 0 {

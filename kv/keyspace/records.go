@@ -23,6 +23,7 @@ const (
 	kindDeadline = "\x07" // no value, by deadline and lease
 	kindMembers  = "\x08" // etcdpb.Announcements; the only record that outlives a drop
 	kindEnd      = "\x09"
+	numKinds     = 9
 )
 
 // ErrDamaged is wrapped by the errors about records that no keyspace could have written.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/ordered"
 )
 
 // Writer collects the writes of a batch. It must copy its arguments.
@@ -22,10 +23,38 @@ type table struct {
 	prefix []byte
 	// written has the writes of the batch. A nil value is a deletion.
 	written map[string][]byte
+	// order has the keys of written for each kind of record. sets counts the writes of the batch,
+	// including those that were undone.
+	order [numKinds]writeOrder
+	sets  int
 	// cleared is set if the batch has deleted all records but the members.
 	cleared bool
 	// writes are those of the current command.
 	writes []write
+}
+
+// writeOrder lets a scan find the batch's writes in its range without looking at the others
+// (ETCD-6). It is brought up to date by scans, so plain puts do not pay for sorting.
+type writeOrder struct {
+	// live has the keys that have a value, but may be wrong about those in changed.
+	live    ordered.Keys
+	changed []string
+}
+
+func (t *table) noteChange(key string) {
+	o := &t.order[key[0]]
+	o.changed = append(o.changed, key)
+}
+
+// liveKeys returns the keys of one kind to which the batch has given a value.
+func (t *table) liveKeys(kind byte) *ordered.Keys {
+	o := &t.order[kind]
+	for _, key := range o.changed {
+		o.live.Set(key, t.written[key] != nil)
+	}
+	clear(o.changed)
+	o.changed = o.changed[:0]
+	return &o.live
 }
 
 type write struct {
@@ -58,15 +87,10 @@ func (t *table) getNumbers(key string, fields []*int64) (found bool, err error) 
 }
 
 // scan calls fn for the records in [lo, hi), until it returns false or an error. The value is only
-// valid during the call, and fn must not use the table.
+// valid during the call, and fn must not use the table. The records must be of one kind.
 func (t *table) scan(lo, hi string, fn func(key string, value []byte) (more bool, err error)) error {
-	var own []string
-	for key := range t.written {
-		if lo <= key && key < hi {
-			own = append(own, key)
-		}
-	}
-	slices.Sort(own)
+	live := t.liveKeys(lo[0])
+	own, hasOwn := live.First(lo, hi)
 	var stopped, failed error
 	more := true
 	visit := func(key string, value []byte) {
@@ -74,16 +98,16 @@ func (t *table) scan(lo, hi string, fn func(key string, value []byte) (more bool
 		more = more && stopped == nil
 	}
 	visitOwnBefore := func(end string) {
-		for ; more && len(own) > 0 && own[0] < end; own = own[1:] {
-			if value := t.written[own[0]]; value != nil {
-				visit(own[0], value)
-			}
+		for more && hasOwn && own < end {
+			visit(own, t.written[own])
+			own, hasOwn = live.First(own+"\x00", hi)
 		}
 	}
 	if !t.cleared && lo < hi {
 		failed = t.engine.Scan(t.engineKey(lo), t.engineKey(hi), func(engineKey, value []byte) bool {
 			key := string(engineKey[len(t.prefix):])
-			if visitOwnBefore(key); more && (len(own) == 0 || own[0] != key) {
+			visitOwnBefore(key)
+			if _, replaced := t.written[key]; more && !replaced {
 				visit(key, value)
 			}
 			return more
@@ -100,6 +124,8 @@ func (t *table) set(key string, value []byte) {
 	}
 	replaced, overwrites := t.written[key]
 	t.written[key], t.writes = value, append(t.writes, write{key, value, replaced, overwrites})
+	t.sets++
+	t.noteChange(key)
 }
 
 // clear deletes all records but the members. It cannot be undone, and must precede the other writes
@@ -108,6 +134,7 @@ func (t *table) clear(w Writer) {
 	w.DeleteRange(t.engineKey(kindState), t.engineKey(kindMembers))
 	members, written := t.written[kindMembers]
 	t.written, t.cleared = map[string][]byte{}, true
+	clear(t.order[:])
 	if written {
 		t.written[kindMembers] = members
 	}
@@ -130,6 +157,7 @@ func (t *table) commit(w Writer) {
 // undo discards the writes of the command.
 func (t *table) undo() {
 	for _, w := range slices.Backward(t.writes) {
+		t.noteChange(w.key)
 		if w.overwrites {
 			t.written[w.key] = w.replaced
 		} else {
@@ -152,9 +180,19 @@ func (t *table) endCommand() {
 
 // endBatch forgets the writes that the engine now has.
 func (t *table) endBatch() {
-	if len(t.written) > maxIdleWrites {
+	if t.sets == 0 && !t.cleared {
+		return
+	}
+	// The cost of clearing a map depends on the most entries that it has ever had.
+	if t.sets > maxIdleWrites {
 		t.written = nil
+		clear(t.order[:])
 	}
 	clear(t.written)
+	for kind, o := range t.order {
+		clear(o.changed)
+		t.order[kind] = writeOrder{changed: o.changed[:0]}
+	}
+	t.sets = 0
 	t.cleared = false
 }

@@ -1,9 +1,11 @@
 package kvop
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -58,10 +60,9 @@ func WireRange(w *kvpb.Op) Range { return Range{From: w.Key, To: w.RangeEnd} }
 // RangePart returns the part of a valid CHECK_RANGE that applies to one partition.
 func RangePart(w *kvpb.Op, partition uint64) Op {
 	op := Op{Kind: CheckRange, Key: w.Key, RangeArgs: &RangeArgs{To: w.RangeEnd}}
-	for _, d := range w.RangeDigests {
-		if d.Partition == partition {
-			op.RangeArgs.Expect = Digest{d.Count, d.Sum}
-		}
+	at, found := slices.BinarySearchFunc(w.RangeDigests, partition, func(d *kvpb.RangeDigest, p uint64) int { return cmp.Compare(d.Partition, p) })
+	if found {
+		op.RangeArgs.Expect = Digest{w.RangeDigests[at].Count, w.RangeDigests[at].Sum}
 	}
 	return op
 }

@@ -3,8 +3,10 @@ package machine
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -52,6 +54,8 @@ func (m *Machine) ApplyUpTo(maxBytes int, entries []raft.Entry, out []Result) ([
 	if err := m.commit(); err != nil {
 		return out[:before], m.fail(err)
 	}
+	m.command.Keyspace = nil
+	clear(m.command.Ops[:cap(m.command.Ops)]) // release the entries' memory
 	m.store.releaseScratch()
 	m.executor.releaseScratch()
 	return out, nil
@@ -82,8 +86,6 @@ func (m *Machine) commit() error {
 	m.participant.releaseValues()
 	m.expiries.endBatch()
 	m.keyspaces.EndBatch()
-	m.command.Keyspace = nil
-	clear(m.command.Ops[:cap(m.command.Ops)]) // release the entries' memory
 	return err
 }
 
@@ -120,11 +122,31 @@ func (m *Machine) supports(c *Command) bool {
 	return c.Level() <= m.Level()
 }
 
+// maxSkippedWrites is the number of writes in the current batch that each scan may have to step
+// over.
+const maxSkippedWrites = 64
+
+// batchSlowsScans reports whether a command needs a new batch because its scans would step over too
+// many writes of earlier entries (MACH-31). The engine skips them with a seek (STO-5).
+func batchSlowsScans(s *state, c *Command) bool {
+	if c.Kind == CmdKeyspace {
+		return s.store.keyspaceDeletes > maxSkippedWrites
+	}
+	if len(s.store.overlay.writes) <= maxSkippedWrites {
+		return false
+	}
+	if c.Kind == CmdCommitPrepared {
+		txn := s.participant.byIndex[c.Txn.Index]
+		return txn != nil && kvop.RangeDelete(txn.ops) != nil
+	}
+	return slices.ContainsFunc(c.Ops, func(op kvop.Op) bool { return op.Kind.UsesRange() })
+}
+
 // dispatch performs the steps that all commands share, and then calls the command's handler, which
 // fills in the result.
 func (m *Machine) dispatch(c *Command, res *Result) error {
 	spec := c.Kind.spec()
-	if spec.needsNewBatch != nil && spec.needsNewBatch(&m.state) {
+	if spec.needsNewBatch != nil && spec.needsNewBatch(&m.state) || batchSlowsScans(&m.state, c) {
 		if err := m.commit(); err != nil {
 			return err
 		}

@@ -187,6 +187,8 @@
 //	MACH-30 From LevelDeletion on, a participant can put keys with a lease. A lease that has ended is
 //	        kept until it has no keys and no prepared transaction uses it, and until then a
 //	        revocation reports it as found.
+//	MACH-31 The work of an entry grows about linearly with its operations and the keys that they
+//	        touch, whatever else is in its batch or is locked.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"bytes"
-
 	"github.com/holdfastdb/holdfast/kv/limit"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -36,7 +34,7 @@ func (x *executor) execute(c *Command, res *Result) error {
 	if err != nil || res.Status != StatusOK {
 		return err
 	}
-	e, version := evaluated{c.Ops, res.Ops}, x.versions.at(res.Index)
+	e, version := withIndex(c.Ops, res.Ops), x.versions.at(res.Index)
 	if op := kvop.RangeDelete(c.Ops); op != nil {
 		res.Ops[0].Applied = true
 		return x.deleteRange(op, version, res)
@@ -98,7 +96,9 @@ func (x *executor) evaluate(ops []kvop.Op, res *Result) (computed bool, err erro
 
 // checkConditions checks every condition against the state before the command.
 func (x *executor) checkConditions(ops []kvop.Op, res *Result) error {
-	for i := range ops {
+	// Beyond MaxResult the command is invalid whatever the other conditions say.
+	returned := 0
+	for i := 0; i < len(ops) && returned <= x.limits.MaxResult; i++ {
 		op := &ops[i]
 		if op.Cond == kvop.CondNone {
 			continue
@@ -109,6 +109,7 @@ func (x *executor) checkConditions(ops []kvop.Op, res *Result) error {
 		}
 		if !op.ConditionHolds(current.Found, current.Version, current.Value) {
 			res.Ops[i], res.Status = conditionFailed(current), StatusConditionFailed
+			returned += len(current.Value)
 		}
 	}
 	return nil
@@ -137,13 +138,14 @@ func (x *executor) checkRanges(ops []kvop.Op, results []OpResult) (changed bool,
 
 // evaluateEach evaluates the operations in order, and stops at the first impossible one.
 func (x *executor) evaluateEach(ops []kvop.Op, res *Result) (computed bool, err error) {
+	e := withIndex(ops, res.Ops)
 	rewritten := 0
 	for i := range ops {
 		op, spec := &ops[i], &operations[ops[i].Kind]
 		if spec.evaluate == nil {
 			continue
 		}
-		if err := spec.evaluate(x, evaluated{ops[:i], res.Ops}, op, &res.Ops[i]); err != nil {
+		if err := spec.evaluate(x, e.first(i), op, &res.Ops[i]); err != nil {
 			return false, err
 		}
 		if res.Ops[i].CondFailed {
@@ -169,8 +171,12 @@ func (x *executor) resultFits(ops []kvop.Op, res *Result) (bool, error) {
 	if len(ops)*x.limits.MaxValue <= x.limits.MaxResult {
 		return true, nil
 	}
-	e, size := evaluated{ops, res.Ops}, 0
-	for i := range ops {
+	e := evaluated{ops: ops, results: res.Ops}
+	// largestPut covers the operations before noted, so that a command without gets needs no entry.
+	largestPut := map[string]int{}
+	noted := 0
+	size := 0
+	for i := 0; i < len(ops) && size <= x.limits.MaxResult; i++ {
 		size += len(res.Ops[i].Value)
 		if res.Status != StatusOK || e.effect(i) != readsKey {
 			continue
@@ -179,13 +185,12 @@ func (x *executor) resultFits(ops []kvop.Op, res *Result) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		largest := len(current.Value)
-		for j := range i {
-			if e.effect(j) == putsValue && bytes.Equal(ops[j].Key, ops[i].Key) {
-				largest = max(largest, len(ops[j].Value))
+		for ; noted < i; noted++ {
+			if op := &ops[noted]; e.effect(noted) == putsValue {
+				largestPut[string(op.Key)] = max(largestPut[string(op.Key)], len(op.Value))
 			}
 		}
-		size += largest
+		size += max(len(current.Value), largestPut[string(ops[i].Key)])
 	}
 	return size <= x.limits.MaxResult, nil
 }
@@ -266,6 +271,7 @@ func (x *executor) predictResults(e evaluated, version uint64) error {
 // applyPredicted performs the writes of operations whose results predictResults has completed. It
 // sets only res.Changes.
 func (x *executor) applyPredicted(e evaluated, version uint64, res *Result) error {
+	e = withIndex(e.ops, e.results)
 	if op := kvop.RangeDelete(e.ops); op != nil {
 		return x.deleteRange(op, version, res)
 	}

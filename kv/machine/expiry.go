@@ -131,7 +131,7 @@ func (t *expiryTable) attachAll(e evaluated, version uint64) error {
 
 // triggerAfter returns the trigger that a key will have once the given operations are applied.
 func (t *expiryTable) triggerAfter(e evaluated, key []byte) (trigger, error) {
-	for i := len(e.ops) - 1; i >= 0; i-- {
+	for i := e.searchStart(key, true); i >= 0; i-- {
 		switch op := &e.ops[i]; {
 		case !e.writes(i) || op.Expiry || !bytes.Equal(op.Key, key): // leaves the trigger as it is
 		case op.Kind == kvop.LeasedPut:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/ordered"
 )
 
 // keyLocks holds the locks of the prepared transactions. Copies of it share the locks.
@@ -14,9 +15,39 @@ type keyLocks struct {
 	// ranges counts the locks on each range. A range lock covers absent keys too, so nothing may
 	// insert, change or delete a key in it.
 	ranges map[RangeLock]int
+	order  *lockOrder
 }
 
-func newKeyLocks() keyLocks { return keyLocks{byKey: map[string]lock{}, ranges: map[RangeLock]int{}} }
+// lockOrder finds the conflicts that involve ranges without looking at every lock (MACH-31).
+type lockOrder struct {
+	shared, exclusive ordered.Ranges
+	// written has the keys with an exclusive lock, and deletable the locked keys that are not
+	// reserved. Most workloads use no ranges, so both are only maintained while hasKeys is set: from
+	// their first use until no key is locked.
+	written, deletable ordered.Keys
+	hasKeys            bool
+}
+
+func (o *lockOrder) setKey(key string, l lock) {
+	o.written.Set(key, l.written)
+	o.deletable.Set(key, l != lock{} && !kvop.IsReserved([]byte(key)))
+}
+
+// withKeys returns the order, including that of the keys.
+func (locks keyLocks) withKeys() *lockOrder {
+	o := locks.order
+	if !o.hasKeys {
+		for key, l := range locks.byKey { // the order does not matter
+			o.setKey(key, l)
+			o.hasKeys = true
+		}
+	}
+	return o
+}
+
+func newKeyLocks() keyLocks {
+	return keyLocks{byKey: map[string]lock{}, ranges: map[RangeLock]int{}, order: &lockOrder{}}
+}
 
 // RangeLock is a lock on a range of keys. Its bounds are as in kvop.Range.
 type RangeLock struct {
@@ -24,14 +55,6 @@ type RangeLock struct {
 	// Exclusive is set for the lock of a range delete, which does not cover the reserved keys. Only
 	// stale reads may read the keys that it covers.
 	Exclusive bool
-}
-
-func (l RangeLock) contains(key string) bool {
-	return key >= l.From && (l.To == "" || key < l.To) && !(l.Exclusive && kvop.IsReserved([]byte(key)))
-}
-
-func (l RangeLock) overlaps(other RangeLock) bool {
-	return (l.To == "" || other.From < l.To) && (other.To == "" || l.From < other.To)
 }
 
 func rangeLockOf(r kvop.Range, exclusive bool) RangeLock {
@@ -73,6 +96,10 @@ func (locks keyLocks) update(e evaluated, acquire bool) {
 		} else {
 			locks.byKey[key] = l
 		}
+		if locks.order.hasKeys {
+			locks.order.setKey(key, l)
+			locks.order.hasKeys = len(locks.byKey) > 0
+		}
 	}
 }
 
@@ -85,6 +112,11 @@ func (locks keyLocks) updateRange(l RangeLock, acquire bool) {
 	default:
 		delete(locks.ranges, l)
 	}
+	set := &locks.order.shared
+	if l.Exclusive {
+		set = &locks.order.exclusive
+	}
+	set.Set(l.From, l.To, locks.ranges[l] > 0)
 }
 
 // isLocked reports whether any lock forbids writing a key.
@@ -98,21 +130,11 @@ func (locks keyLocks) isWritten(key []byte) bool {
 }
 
 func (locks keyLocks) inDeletedRange(key []byte) bool {
-	for l := range locks.ranges {
-		if l.Exclusive && l.contains(string(key)) {
-			return true
-		}
-	}
-	return false
+	return locks.order.exclusive.Contains(key) && !kvop.IsReserved(key)
 }
 
 func (locks keyLocks) inLockedRange(key []byte) bool {
-	for l := range locks.ranges {
-		if l.contains(string(key)) {
-			return true
-		}
-	}
-	return false
+	return locks.order.shared.Contains(key) || locks.inDeletedRange(key)
 }
 
 // blocks reports whether any operation conflicts with a lock. The operations have not been
@@ -151,35 +173,17 @@ func (locks keyLocks) blocksScan(prefix []byte) bool {
 
 // blocksRange reports whether a prepared transaction will write any key in the range.
 func (locks keyLocks) blocksRange(r kvop.Range) bool {
-	bounds := rangeLockOf(r, false)
-	for key, l := range locks.byKey {
-		if l.written && bounds.contains(key) {
-			return true
-		}
-	}
-	for l := range locks.ranges {
-		if l.Exclusive && l.overlaps(bounds) {
-			return true
-		}
-	}
-	return false
+	from, to := string(r.From), string(r.To)
+	_, written := locks.withKeys().written.First(from, to)
+	return written || locks.order.exclusive.Overlaps(from, to)
 }
 
 // blocksDelete reports whether a prepared transaction uses a key that deleting the range would
 // delete, or has locked a range that overlaps it.
 func (locks keyLocks) blocksDelete(r kvop.Range) bool {
-	wanted := rangeLockOf(r, true)
-	for key := range locks.byKey {
-		if wanted.contains(key) {
-			return true
-		}
-	}
-	for l := range locks.ranges {
-		if l.overlaps(wanted) {
-			return true
-		}
-	}
-	return false
+	from, to := string(r.From), string(r.To)
+	_, used := locks.withKeys().deletable.First(from, to)
+	return used || locks.order.shared.Overlaps(from, to) || locks.order.exclusive.Overlaps(from, to)
 }
 
 // KeyLock describes the locks on a key.

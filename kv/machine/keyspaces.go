@@ -75,6 +75,7 @@ func (w keyspaceWriter) Set(key, value []byte) {
 
 func (w keyspaceWriter) Delete(key []byte) {
 	w.store.deleteRecord(key)
+	w.store.keyspaceDeletes++
 	w.hash(1, key[kindLen:], nil)
 }
 

@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -92,16 +93,10 @@ func (t *leaseTable) allows(earlier evaluated, op *kvop.Op) bool {
 	}
 	l, exists := t.byID[op.Lease]
 	alive := exists && l.deadline > t.clock
-	for i := range earlier.ops {
-		if before := &earlier.ops[i]; before.Lease == op.Lease {
-			switch before.Kind {
-			case kvop.GrantLease:
-				alive = true
-			case kvop.RevokeLease:
-				alive = false
-			default:
-			}
-		}
+	granted := earlier.lastOnLease(kvop.GrantLease, op.Lease)
+	revoked := earlier.lastOnLease(kvop.RevokeLease, op.Lease)
+	if granted >= 0 || revoked >= 0 {
+		alive = granted > revoked
 	}
 	switch op.Kind {
 	case kvop.GrantLease:
@@ -176,9 +171,12 @@ func (t *leaseTable) updated(l lease, op *kvop.Op) lease {
 // deadlineAfter returns the deadline that a lease will have once the given operations are applied.
 func (t *leaseTable) deadlineAfter(e evaluated, id uint64) int64 {
 	l := t.byID[id]
-	for i := range e.ops {
-		if op := &e.ops[i]; op.Lease == id && e.effect(i) == updatesLease {
-			l = t.updated(l, op)
+	// An operation overrides all effects of the earlier ones of its kind.
+	last := []int{e.lastOnLease(kvop.GrantLease, id), e.lastOnLease(kvop.RenewLease, id), e.lastOnLease(kvop.RevokeLease, id)}
+	slices.Sort(last)
+	for _, i := range last {
+		if i >= 0 {
+			l = t.updated(l, &e.ops[i])
 		}
 	}
 	return l.deadline

@@ -138,10 +138,12 @@ func conditionFailed(current OpResult) OpResult {
 type evaluated struct {
 	ops     []kvop.Op
 	results []OpResult
+	// index may be nil.
+	index *opIndex
 }
 
 // first returns the first n operations.
-func (e evaluated) first(n int) evaluated { return evaluated{e.ops[:n], e.results} }
+func (e evaluated) first(n int) evaluated { return evaluated{e.ops[:n], e.results, e.index} }
 
 func (e evaluated) effect(i int) effect { return operations[e.ops[i].Kind].effect }
 
@@ -161,7 +163,7 @@ func (e evaluated) value(i int) []byte {
 
 // lastWrite returns the position of the last operation that writes key, or -1 if there is none.
 func (e evaluated) lastWrite(key []byte) int {
-	for i := len(e.ops) - 1; i >= 0; i-- {
+	for i := e.searchStart(key, false); i >= 0; i-- {
 		if e.writes(i) && bytes.Equal(e.ops[i].Key, key) {
 			return i
 		}

@@ -103,7 +103,7 @@ func (p *participant) prepare(c *Command, res *Result) (err error) {
 		return nil
 	}
 	version := p.versions.at(res.Index)
-	if err := p.executor.predictResults(evaluated{c.Ops, res.Ops}, version); err != nil {
+	if err := p.executor.predictResults(withIndex(c.Ops, res.Ops), version); err != nil {
 		return err
 	}
 	if old != nil {

@@ -75,6 +75,7 @@ func (e evaluated) writesIn(r kvop.Range) bool {
 
 // appendWrites appends the last write of each key in the range. A delete has version 0.
 func (e evaluated) appendWrites(dst []write, r kvop.Range, version uint64) []write {
+	e = withIndex(e.ops, e.results)
 	for i := range e.ops {
 		key := e.ops[i].Key
 		switch {

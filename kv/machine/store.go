@@ -34,6 +34,11 @@ type store struct {
 	batch   env.Batch
 	overlay overlay
 	hasher  stateHasher
+	// keyspaceDeletes counts the records of keyspaces that the current batch deletes.
+	keyspaceDeletes int
+	// largeReads has large values that the current batch has fetched, because thousands of
+	// conditions may name the same key (MACH-31).
+	largeReads map[string]OpResult
 	// bulk is set if the current batch loads rows that are no more likely to be read than others.
 	bulk bool
 	// produced is the total size of the values that the current Apply has read, written and saved.
@@ -101,8 +106,26 @@ func (s *store) read(key []byte) (OpResult, error) {
 	if s.keyBuf == nil {
 		s.keyBuf = make([]byte, 0, 64)
 	}
-	res, err := s.fetch(s.keyBuf, key)
+	res, err := s.fetchOnce(key)
 	s.produced += len(res.Value)
+	return res, err
+}
+
+// store.largeReads keeps up to maxLargeReads values of at least largeRead bytes.
+const largeRead, maxLargeReads = 16 << 10, 32
+
+// fetchOnce is fetch with store.largeReads.
+func (s *store) fetchOnce(key []byte) (OpResult, error) {
+	if res, known := s.largeReads[string(key)]; known {
+		return res, nil
+	}
+	res, err := s.fetch(s.keyBuf, key)
+	if len(res.Value) >= largeRead && s.batch != nil {
+		if s.largeReads == nil || len(s.largeReads) == maxLargeReads {
+			s.largeReads = map[string]OpResult{}
+		}
+		s.largeReads[string(key)] = res
+	}
 	return res, err
 }
 
@@ -205,6 +228,8 @@ func (s *store) begin() { s.batch = s.engine.NewBatch() }
 func (s *store) applyBatch() error {
 	err := s.engine.Apply(s.batch)
 	s.batch = nil
+	s.largeReads = nil
+	s.keyspaceDeletes = 0
 	return err
 }
 

@@ -125,7 +125,7 @@ func decodePrepared(index, version uint64, record []byte) (*prepared, error) {
 func newPrepared(index uint64, c *Command, results []OpResult) *prepared {
 	return &prepared{
 		index: index, id: TxnID{c.Txn.Coordinator, c.Session, c.Seq}, attempt: c.Txn.Attempt,
-		evaluated: evaluated{cloneOps(c.Ops), cloneResults(results)},
+		evaluated: evaluated{ops: cloneOps(c.Ops), results: cloneResults(results)},
 		size:      c.size(), readBytes: valueBytes(results),
 	}
 }

@@ -1,0 +1,131 @@
+package work_test
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+)
+
+var keyspaceName = []byte("k")
+
+// filledRevision is the revision at which a keyspace has the keys a0 to aN, with lease 1.
+const filledRevision = 2
+
+func (r *run) encode(m proto.Message) []byte {
+	encoded, err := proto.Marshal(m)
+	require.NoError(r.t, err)
+	return encoded
+}
+
+func (r *run) addToKeyspace(c *etcdpb.Command) {
+	r.add(machine.Command{Kind: machine.CmdKeyspace, Keyspace: &machine.KeyspacePart{Name: keyspaceName, Request: r.encode(c)}})
+}
+
+func (r *run) requireSuccess(encoded []byte) {
+	var reply etcdpb.Reply
+	require.NoError(r.t, proto.Unmarshal(encoded, &reply))
+	require.True(r.t, reply.Failure == etcdpb.Failure_SUCCESS, "%q: %v", r.drawn, reply.Failure)
+}
+
+// nested returns a transaction of three levels, which can have thousands of operations.
+func nested(ops []*etcdpb.RequestOp) *etcdpb.Command {
+	for range 3 {
+		var parents []*etcdpb.RequestOp
+		for part := range slices.Chunk(ops, 32) {
+			parents = append(parents, &etcdpb.RequestOp{RequestTxn: &etcdpb.TxnRequest{Success: part}})
+		}
+		ops = parents
+	}
+	return &etcdpb.Command{Op: ops[0]}
+}
+
+// keyspaceEntries applies one batch of large transactions, small requests and changes of leases.
+func keyspaceEntries(r *run) {
+	r.addToKeyspace(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: 1, TTL: 1000}})
+	r.addToKeyspace(nested(r.puts("a", 1)))
+	r.startCounting()
+	for range 1 + r.IntN(2) {
+		switch r.draw("transaction", "transaction", "entries", "reused lease", "expiring leases") {
+		case "transaction":
+			r.addToKeyspace(nested(slices.Concat(r.keyspaceOps(), r.keyspaceOps(), r.keyspaceOps())))
+		case "entries":
+			for _, op := range slices.Concat(r.keyspaceOps(), r.keyspaceOps()) {
+				r.addToKeyspace(&etcdpb.Command{Op: op})
+			}
+		case "reused lease":
+			for _, put := range r.puts("r", 1) {
+				r.addToKeyspace(&etcdpb.Command{Revoke: &etcdpb.LeaseRequest{ID: 1}})
+				r.addToKeyspace(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: 1, TTL: 1000}})
+				r.addToKeyspace(&etcdpb.Command{Op: put})
+			}
+		case "expiring leases":
+			for i, put := range r.puts("e", 0) {
+				id := int64(len(r.drawn)*r.n + i)
+				put.RequestPut.Lease = id
+				r.addToKeyspace(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: id, TTL: 2}})
+				r.addToKeyspace(&etcdpb.Command{Op: put})
+			}
+			for range 10 {
+				r.add(machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
+			}
+		}
+	}
+	for _, res := range r.apply() {
+		for _, op := range res.Ops {
+			r.requireSuccess(op.Value)
+		}
+	}
+	if r.draw("no watches", "watch each") == "no watches" {
+		return
+	}
+	for i := range r.n {
+		changes := &etcdpb.ChangesRequest{Key: key("a", i), From: &etcdpb.Position{Revision: filledRevision + 1}}
+		reply, _, err := r.machine.QueryKeyspace(keyspaceName, r.encode(&etcdpb.Query{Changes: changes}))
+		require.NoError(r.t, err)
+		r.requireSuccess(reply)
+	}
+}
+
+func (r *run) puts(prefix string, lease int64) (ops []*etcdpb.RequestOp) {
+	for i := range r.n {
+		ops = append(ops, &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: key(prefix, i), Value: []byte("v"), Lease: lease}})
+	}
+	return ops
+}
+
+// keyspaceOps returns one operation on all keys, or one on the range of each key.
+func (r *run) keyspaceOps() (ops []*etcdpb.RequestOp) {
+	kind := r.draw("put", "delete", "delete", "range", "old range", "old range", "compare")
+	if kind == "put" {
+		return r.puts(fmt.Sprint("p", len(r.drawn)), r.Int64N(2))
+	}
+	width := 1
+	if r.draw("each", "all") == "all" {
+		width = r.n
+	}
+	limit := r.Int64N(2)
+	order := etcdpb.RangeRequest_SortOrder(r.IntN(3))
+	previous := r.IntN(2) == 0
+	for i := 0; i < r.n; i += width {
+		from, to := key("a", i), key("a", i+width)
+		op := &etcdpb.RequestOp{}
+		switch kind {
+		case "delete":
+			op.RequestDeleteRange = &etcdpb.DeleteRangeRequest{Key: from, RangeEnd: to, PrevKv: previous}
+		case "range":
+			op.RequestRange = &etcdpb.RangeRequest{Key: from, RangeEnd: to, Limit: limit, SortOrder: order}
+		case "old range":
+			op.RequestRange = &etcdpb.RangeRequest{Key: from, RangeEnd: to, Limit: limit, Revision: filledRevision}
+		case "compare":
+			op.RequestTxn = &etcdpb.TxnRequest{Compare: []*etcdpb.Compare{{Key: from, RangeEnd: to, Target: etcdpb.Compare_VALUE, Value: []byte("v")}}}
+		}
+		ops = append(ops, op)
+	}
+	return ops
+}
