@@ -177,9 +177,4 @@ func (p *Plan) drawNetwork(s *rand.Rand) {
 		StallMax:    Pick[time.Duration](s, 1, 4) * p.Settings.ElectionTimeout,
 		ApplyJitter: Pick(s, 50*us, ms, 20*ms),
 	}
-	// A node that applies a hundred entries per second can fall seconds behind the retries of its
-	// clients. Shorter sessions would all expire before their first write is applied.
-	if st := &p.Settings; st.MaxApplyBytes == 1 && p.Disk.ApplyJitter == 20*ms {
-		st.SessionTTL = max(st.SessionTTL, 6*time.Second)
-	}
 }

@@ -52,9 +52,7 @@ func New(e *rules.Env) rules.Checker {
 	}
 	e.Cluster.OnLimit = func(name limit.Name) {
 		c.reached[name]++
-		switch name {
-		// A coordinator ends the reservation of a commit whose result cannot be saved.
-		case limit.ReservationClaims, limit.ReservationWait, limit.ReservationRevoked, limit.SavedResults:
+		if name == limit.ReservationClaims || name == limit.ReservationWait || name == limit.ReservationRevoked {
 			e.Oracle.Count(ReservationsLost, 1)
 		}
 	}

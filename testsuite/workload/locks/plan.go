@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -151,11 +150,6 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 		w.Add(p, l)
 	}
 	w.drawQueues(p)
-	// A node that takes one write at a time, on the slowest disk, completes about 30 per second. The
-	// retries of clients with such TTLs then keep it overloaded, and none ever gets its lock.
-	if p.Disk.FsyncJitter+p.Disk.ApplyJitter >= 40*ms {
-		p.Limits = p.Limits.Without(limit.LargeAdmittedBytes)
-	}
 	p.ScheduleFaults(s, plan.Pick(s, 300*ms, time.Second, 3*time.Second), p.HealAt/4, p.HealAt, func(f *plan.Fault) bool {
 		f.Kind, f.Param = plan.Pick(s, plan.ClientFaults...), int64(p.FirstClient(w)+s.IntN(w.Len(p)))
 		f.For = plan.Between(s, 50*ms, 3*ttl)
