@@ -45,6 +45,9 @@ type LinkConfig struct {
 	FIFO bool
 	// BytesPerSecond limits the rate at which each channel takes messages; 0 means no limit.
 	BytesPerSecond int64
+	// SharedBandwidth makes BytesPerSecond the limit of all channels together. Busy channels get
+	// equal shares, like separate connections on one wire.
+	SharedBandwidth bool
 	// MaxInFlight limits the messages in flight on each channel. Further messages are dropped. 0
 	// means no limit.
 	MaxInFlight int
@@ -57,6 +60,9 @@ type LaneConfig struct {
 	Run Dist
 	// Done is the time from Run to Done.
 	Done Dist
+	// BytesPerSecond charges a job for the bytes other than zeros that it writes to the disk
+	// (Process.Charge). 0 means that writes take no time.
+	BytesPerSecond int64
 }
 
 // DiskConfig configures what a power loss does to unsynced data.

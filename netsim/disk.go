@@ -29,8 +29,10 @@ type Disk struct {
 	seed  uint64
 	stats *Stats
 	own   DiskStats
-	w     *World     // nil for a standalone disk
-	owner env.NodeID // 0 for a standalone disk
+	// bytesWritten counts the written bytes other than zeros, for LaneConfig.BytesPerSecond.
+	bytesWritten int64
+	w            *World     // nil for a standalone disk
+	owner        env.NodeID // 0 for a standalone disk
 
 	root      *inode
 	lastInode uint64

@@ -1,6 +1,7 @@
 package netsim
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -145,6 +146,8 @@ func (f *file) fit(p []byte, off int64) int {
 		p = p[:max(room-off, 0)]
 	}
 	f.put(p, off)
+	// Zeros preallocate a file, in steps that a disk with a scaled-down rate would take for stalls.
+	f.d.bytesWritten += int64(len(p) - bytes.Count(p, []byte{0}))
 	return len(p)
 }
 

@@ -16,7 +16,8 @@ type lane struct {
 	factor       float64 // 0 means 1
 	extra        time.Duration
 	lastDone     env.Instant
-	unacked      int // jobs between Run and Done
+	busyUntil    env.Instant // the end of the time that the last job was charged
+	unacked      int         // jobs between Run and Done
 	stats        LaneStats
 }
 
@@ -57,7 +58,7 @@ func (p *Process) startJob(id env.Lane) {
 		}
 		d += kind.extra
 	}
-	w.push(w.now.Add(d), &record{kind: KindJobRun, p: p, inc: p.incarnation, lane: id})
+	w.push(max(w.now, l.busyUntil).Add(d), &record{kind: KindJobRun, p: p, inc: p.incarnation, lane: id})
 }
 
 // runJob runs the first job of a lane, unless the lane is stalled or the process is paused.
@@ -87,16 +88,26 @@ func (p *Process) runNow(r *record) {
 	job := l.jobs.take()
 	l.unacked++
 	p.lanes[r.lane.Kind()].stats.Run++
+	p.charged = 0
+	written := p.disk.bytesWritten
 	job.Run()
+	if rate := w.cfg.Lanes[r.lane.Kind()].BytesPerSecond; rate > 0 {
+		p.Charge(transferTime(p.disk.bytesWritten-written, rate))
+	}
+	l.busyUntil = w.now.Add(p.charged)
 	rnd := l.ident.draw(int64(w.now))
 	d, _ := w.cfg.Lanes[r.lane.Kind()].Done.sample(&rnd)
-	l.lastDone = max(l.lastDone, w.now.Add(d))
+	l.lastDone = max(l.lastDone, l.busyUntil.Add(d))
 	w.push(l.lastDone, &record{kind: KindJobDone, p: p, inc: p.incarnation, lane: r.lane, job: job})
 	l.started = l.jobs.len() > 0
 	if l.started {
 		p.startJob(r.lane)
 	}
 }
+
+// Charge adds to the duration of the job that is running: its Done and the next job of its lane
+// come that much later. Outside a job's Run it has no effect.
+func (p *Process) Charge(d time.Duration) { p.charged += d }
 
 // dropLanes drops the jobs of an incarnation that has ended. Slowdowns and stalls belong to the
 // machine, so they remain.
@@ -107,6 +118,7 @@ func (p *Process) dropLanes() {
 		p.w.stats.UnackedJobs += uint64(l.unacked)
 		l.jobs.reset()
 		l.started, l.lastDone, l.unacked = false, 0, 0
+		l.busyUntil = 0
 	}
 }
 

@@ -154,7 +154,11 @@ func (w *World) launch(l *link, r *record, rnd *uint64, extra time.Duration) {
 			l.stats.Throttled++
 			at = c.freeAt
 		}
-		at += env.Instant(int64(len(r.payload)) * 1_000_000_000 / bps)
+		sending := transferTime(int64(len(r.payload)), bps)
+		if l.cfg.SharedBandwidth {
+			sending += l.compete(c, at, sending)
+		}
+		at = at.Add(sending)
 		c.freeAt = at
 	}
 	delay, tail := l.cfg.Delay.sample(rnd)
@@ -168,6 +172,23 @@ func (w *World) launch(l *link, r *record, rnd *uint64, extra time.Duration) {
 	c.lastAt = max(c.lastAt, at)
 	c.inFlight++
 	w.push(at, r)
+}
+
+func transferTime(bytes, perSecond int64) time.Duration {
+	return time.Duration(bytes * int64(time.Second) / perSecond)
+}
+
+// compete returns how much longer a message of c takes because other channels send at the same
+// time. Those lose as much time. Their messages are already scheduled, so the next ones pay for it.
+func (l *link) compete(c *channel, start env.Instant, sending time.Duration) (extra time.Duration) {
+	for i := range l.channels {
+		if other := &l.channels[i]; other != c && other.freeAt > start {
+			overlap := min(sending, other.freeAt.Sub(start))
+			other.freeAt = other.freeAt.Add(overlap)
+			extra += overlap
+		}
+	}
+	return extra
 }
 
 // arrive handles a message that reaches the receiving end of its link.

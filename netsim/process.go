@@ -52,6 +52,8 @@ type Process struct {
 	lanes [env.NumLanes]lane
 	inbox inbox
 	stats ProcessStats
+	// charged is the cost of the running job so far.
+	charged time.Duration
 }
 
 // AddProcess adds a process that is down. Its id must be new and at least 1.
