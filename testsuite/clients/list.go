@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/workload/load"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 	"github.com/holdfastdb/holdfast/testsuite/workload/ranges"
@@ -42,6 +43,7 @@ var simulatedOnly = []struct {
 	why      string
 }{
 	{keyspaces.Workload, "its requests and its checks need the committed log while the run is in progress"},
+	{load.Workload, "it needs the costs of links, disks and jobs, which only the simulation has"},
 }
 
 // ListSkipped calls skipped for each workload of a plan that real clients do not execute (REAL-1).

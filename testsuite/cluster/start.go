@@ -48,7 +48,7 @@ func (c *Cluster) boot(number int, h env.Host, disk *netsim.Disk) (env.Program, 
 			cfg := c.config(number, d.Start)
 			cfg.Limits.MaxLevel, cfg.Tuning.Observer = c.maxLevel(number), m.noteLimit
 			return node.New(cfg, node.Deps{
-				Host: &host{Host: h, member: m, quirks: m.quirks}, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine,
+				Host: &host{Host: h, member: m, quirks: m.quirks}, Log: d.Log, Recovery: d.Recovery, Engine: m.metered(d.Engine),
 				Rows: rowcache.New(make([]byte, rowBytes)), Gate: dir, Seed: seed, Load: c.load(number),
 				Observer: c.watcher.Observer(),
 			})

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // Options of a hunt.
@@ -149,7 +150,7 @@ func (o *Options) draw(seed uint64) *plan.Plan {
 	if o.Plan != nil {
 		return o.Plan(seed)
 	}
-	return plan.Swarm(seed, o.Sharded)
+	return all.Draw(seed, o.Sharded)
 }
 
 // failed reports whether a run found something. A run without an answer is counted, but there is

@@ -41,7 +41,7 @@ const AblationTime = 5 * time.Second
 func Ablate(found *hunt.Report, t *Task) *Ablation {
 	first := found.Found.Plan
 	if first == nil {
-		first = plan.Swarm(found.Found.Seed, t.Sharded)
+		first = t.Draw(found.Found.Seed)
 	}
 	a := &ablator{task: t, first: first, seeds: seedFactor*found.Runs + enough}
 	out := &Ablation{Seeds: a.seeds}
@@ -70,7 +70,7 @@ func (a *ablator) find(edit func(*plan.Plan) *plan.Plan, without func(oracle str
 		edit = func(p *plan.Plan) *plan.Plan { return p }
 	}
 	mute := func(oracle string) bool { return a.task.Oracles.Mutes(oracle) || without != nil && without(oracle) }
-	draw := func(seed uint64) *plan.Plan { return edit(plan.Swarm(seed, a.task.Sharded)) }
+	draw := func(seed uint64) *plan.Plan { return edit(a.task.Draw(seed)) }
 	if res := run.Execute(edit(a.first), run.Options{Mute: mute}); len(res.Verdict.Violations) > 0 {
 		return res.Verdict.Violations[0].Fingerprint
 	}

@@ -35,6 +35,8 @@ type Mutant struct {
 	Seeds uint64 `yaml:"seeds"`
 	// Sharded mutants are hunted in clusters with partitions.
 	Sharded bool `yaml:"sharded"`
+	// Load mutants are hunted in load trials.
+	Load bool `yaml:"load"`
 	// Directed, if set, is the test that finds the mutant, because random search takes too long.
 	Directed Directed `yaml:"directed"`
 	// Specification is required for bugs in Raft, in its shell and in transactions.

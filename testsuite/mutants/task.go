@@ -29,6 +29,8 @@ type Task struct {
 	Plan     *plan.Plan       `json:"plan,omitempty"`
 	Strategy explore.Strategy `json:"strategy,omitempty"`
 	Sharded  bool             `json:"sharded,omitempty"`
+	// Load draws only load trials, whatever the strategy.
+	Load bool `json:"load,omitempty"`
 	// Oracles are the oracles that are on.
 	Oracles OracleSet `json:"oracles,omitempty"`
 	// Wanted, if set, are the fingerprints, or prefixes of them, that end the search. If no run has
@@ -38,6 +40,14 @@ type Task struct {
 	Ablate time.Duration `json:"ablate_ns,omitempty"`
 	// Shrink, if not nil, shrinks the plan that failed.
 	Shrink *ShrinkTask `json:"shrink,omitempty"`
+}
+
+// Draw returns the plan that the task draws from a seed alone.
+func (t *Task) Draw(seed uint64) *plan.Plan {
+	if t.Load {
+		return plan.DrawWith("load", seed, t.Sharded)
+	}
+	return plan.Swarm(seed, t.Sharded)
 }
 
 // Wants reports whether a violation ends the search.
@@ -75,7 +85,10 @@ type Report struct {
 
 // search returns the task of hunting the mutant in the range of seeds that begins with from.
 func (m *Mutant) search(from uint64, strategy explore.Strategy) Task {
-	return Task{Testbed: m.Testbed, From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet(), Wanted: m.Oracles}
+	return Task{
+		Testbed: m.Testbed, From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Load: m.Load,
+		Oracles: m.oracleSet(), Wanted: m.Oracles,
+	}
 }
 
 // replay returns the task of running a plan with its own seed, and then with the following ones.

@@ -33,6 +33,9 @@ type Oracle struct {
 	Damaged func(number int) bool
 	// Forced reports whether a node was drained by force, which may leave too few replicas.
 	Forced func(number int) bool
+	// OnAppend is called for each entry that a leader appends, with the commit index of its group.
+	// It may be nil.
+	OnAppend func(e *raft.Entry, committed uint64)
 
 	cluster *cluster.Cluster
 	sharded bool

@@ -122,6 +122,9 @@ func (o *groupWatch) appended(w *watched, e *raft.Entry) {
 	o.Check(o.matching.ObserveAppend(r, entry, w.termAt(e.Index-1)))
 	if w.leads {
 		o.Check(o.appendOnly.ObserveAppend(r, entry))
+		if o.OnAppend != nil {
+			o.OnAppend(e, o.newestCommit)
+		}
 	}
 	w.log = append(w.log, entry)
 	o.history.appended(e)

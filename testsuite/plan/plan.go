@@ -28,6 +28,7 @@ type Plan struct {
 	Settings Settings `json:"settings"`
 	Network  Network  `json:"network"`
 	Disk     Disk     `json:"disk"`
+	Costs    Costs    `json:"costs,omitzero"`
 	Quirks   Quirks   `json:"quirks,omitzero"`
 	// Limits are the bounds and batch sizes that differ from those of production.
 	Limits limits.Set `json:"limits,omitempty"`
@@ -143,6 +144,17 @@ type Disk struct {
 	StallChance float64       `json:"stall_chance"`
 	StallMax    time.Duration `json:"stall_max"`
 	ApplyJitter time.Duration `json:"apply_jitter"`
+}
+
+// Costs give a cluster a finite capacity. A field that is 0 means that the work takes no time.
+type Costs struct {
+	// LinkBytesPerSecond is the bandwidth from one node to another until HealAt. Their connections
+	// share it.
+	LinkBytesPerSecond int64 `json:"link_bytes_per_second,omitempty"`
+	// DiskBytesPerSecond is the rate at which a node writes its log.
+	DiskBytesPerSecond int64 `json:"disk_bytes_per_second,omitempty"`
+	// Record is the time that a job takes for each record that it reads or writes in the engine.
+	Record time.Duration `json:"record,omitempty"`
 }
 
 // Operation is one operation of a client.

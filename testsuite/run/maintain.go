@@ -81,7 +81,9 @@ func (r *runner) tryHandOver(group raft.GroupID) (done, goesOn bool) {
 		req.Partition = uint64(group)
 	}
 	r.cluster.TransferLeader(leader, req, func(*kvpb.TransferLeaderResponse) {})
-	for range 40 {
+	// The successor and its voters sync one after the other, each perhaps behind another write.
+	steps := max(40, 6*r.plan.Disk.FsyncBase/(timeout/10))
+	for range steps {
 		if !r.pass(timeout / 10) {
 			return false, false
 		}

@@ -75,7 +75,7 @@ func (r *Result) seedCommand() string {
 	command := func(flags string) string {
 		return fmt.Sprintf("go run ./cmd/holdfast sim run%s --from %d --seeds 1", flags, r.Plan.Seed)
 	}
-	if sameText(r.Plan, plan.Swarm(r.Plan.Seed, r.Plan.Sharded())) {
+	if sameText(r.Plan, all.Draw(r.Plan.Seed, r.Plan.Sharded())) {
 		return command(flags)
 	}
 	for _, w := range all.Workloads {

@@ -170,7 +170,7 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 		r.oracle.Restored()
 	}
 	r.clients = workload.New(workload.Config{
-		World: r.world, Plan: p, Oracle: r.oracle, Imported: imported, Abort: r.abort,
+		World: r.world, Plan: p, Cluster: r.cluster, Oracle: r.oracle, Imported: imported, Abort: r.abort, Violate: r.violate,
 		Acknowledged: r.nemesis.acknowledged, SessionOpened: r.nemesis.opened, StrayAnswered: r.nemesis.strayed,
 	}, all.Workloads)
 	if err := r.cluster.Start(); err == nil {
@@ -290,6 +290,9 @@ func worldConfig(p *plan.Plan) netsim.Config {
 	// enough duplicates.
 	client.Duplicate = 0
 	cfg.ClientLink = &client
+	cfg.Link.BytesPerSecond = p.Costs.LinkBytesPerSecond
+	cfg.Link.SharedBandwidth = p.Costs.LinkBytesPerSecond > 0
+	cfg.Lanes[env.LaneWAL].BytesPerSecond = p.Costs.DiskBytesPerSecond
 	cfg.Lanes[env.LaneWAL].Run = netsim.Dist{Base: d.FsyncBase, Jitter: d.FsyncJitter, Tail: d.StallChance, TailMax: d.StallMax}
 	cfg.Lanes[env.LaneApply].Run = netsim.Dist{Jitter: d.ApplyJitter}
 	cfg.InputsPerTurn = p.Quirks.Crowd

@@ -16,13 +16,16 @@ import (
 
 // Config connects the workloads to a simulated run. All functions must be set.
 type Config struct {
-	World  *netsim.World
-	Plan   *plan.Plan
-	Oracle *oracle.Oracle
+	World   *netsim.World
+	Plan    *plan.Plan
+	Cluster *cluster.Cluster
+	Oracle  *oracle.Oracle
 	// Imported is what an Exporter returned in the run of the first cluster. It is nil in that run.
 	Imported any
 	// Abort reports a violation and ends the run, even if the violation's oracle is muted.
 	Abort func(*verdict.Violation)
+	// Violate reports a violation, and lets the run continue.
+	Violate func(*verdict.Violation)
 	// Acknowledged is called for each successful operation on a register.
 	Acknowledged func()
 	// SessionOpened is called for each session that a node opens for FloodSessions.

@@ -28,8 +28,8 @@ func search(t *mutants.Task) *mutants.Report {
 		case t.Plan != nil:
 			p = t.Plan.Clone()
 			p.Seed = seed
-		case t.Strategy == explore.Swarm:
-			p = plan.Swarm(seed, t.Sharded)
+		case t.Strategy == explore.Swarm || t.Load:
+			p = t.Draw(seed)
 		default:
 			p, by = explorer.Choose(seed)
 			seen = make(coverage.Seen)

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/workload/load"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 	"github.com/holdfastdb/holdfast/testsuite/workload/ranges"
@@ -32,6 +33,7 @@ var Workloads = []workload.Workload{
 	bulk.Workload,
 	ranges.Workload,
 	keyspaces.Workload,
+	load.Workload,
 }
 
 func init() {
@@ -40,4 +42,17 @@ func init() {
 		list = append(list, w)
 	}
 	plan.Register(list)
+}
+
+// loadEvery is the distance between the seeds of load trials. It is odd, so that they are sharded
+// and unsharded in turn where the parity of the seed decides that.
+const loadEvery = 15
+
+// Draw returns the plan that an ordinary simulated run executes for a seed: that of plan.Swarm, or
+// for some seeds a load trial.
+func Draw(seed uint64, sharded bool) *plan.Plan {
+	if seed%loadEvery == loadEvery-1 {
+		return load.Draw(seed, sharded)
+	}
+	return plan.Swarm(seed, sharded)
 }

@@ -26,7 +26,7 @@ func TestEveryWorkloadIsDrawnEncodedAndShrunk(t *testing.T) {
 			found := 0
 			for seed := uint64(1); found < 3; seed++ {
 				require.Less(t, seed, uint64(500), "the workload is too rarely drawn")
-				p := plan.Swarm(seed, seed%2 == 0)
+				p := Draw(seed, seed%2 == 0)
 				if !w.In(p) {
 					continue
 				}

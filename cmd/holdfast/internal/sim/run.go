@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/summary"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // maxVacuous is the share of vacuous runs above which the whole is vacuous.
@@ -35,6 +36,7 @@ type runOptions struct {
 	counters    bool
 	backups     bool
 	locks       bool
+	load        bool
 	keep        bool
 	dir         string
 	known       string
@@ -71,7 +73,8 @@ func runCommand(streams *style.Streams) *cobra.Command {
 	c.Flags().BoolVar(&o.counters, "counters", false, "list all counters of what the runs exercised, instead of a summary")
 	c.Flags().BoolVar(&o.backups, "backups", false, "in every run, take backups and restore one of them into a new cluster")
 	c.Flags().BoolVar(&o.locks, "locks", false, "in every run, let clients take distributed locks")
-	c.MarkFlagsMutuallyExclusive("backups", "locks")
+	c.Flags().BoolVar(&o.load, "load", false, "in every run, check that the cluster keeps serving under overload or on slow machines")
+	c.MarkFlagsMutuallyExclusive("backups", "locks", "load")
 	c.Flags().BoolVar(&o.keep, "keep", false, "save all runs, not only failed ones")
 	c.Flags().StringVar(&o.dir, "dir", "runs", "directory for saved runs")
 	knownFlag(c, &o.known)
@@ -93,8 +96,10 @@ func (o *runOptions) draw(seed uint64) *plan.Plan {
 		return plan.DrawWith("locks", seed, sharded)
 	case o.backups:
 		return plan.DrawWith("backups", seed, sharded)
+	case o.load:
+		return plan.DrawWith("load", seed, sharded)
 	default:
-		return plan.Swarm(seed, sharded)
+		return all.Draw(seed, sharded)
 	}
 }
 

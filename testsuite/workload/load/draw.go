@@ -1,0 +1,140 @@
+package load
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/limit"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+const (
+	us = time.Microsecond
+	ms = time.Millisecond
+)
+
+// Draw returns a seed's plan with a trial. The nodes have the timeouts of production.
+func Draw(seed uint64, sharded bool) *plan.Plan {
+	s := netsim.NewStream(seed, "plan/load")
+	p := &plan.Plan{
+		Version: plan.Version, Seed: seed, Nodes: plan.Pick(s, 3, 3, 3, 5), Clients: 2, Settings: plan.ServerSettings(),
+		Network: plan.Network{DelayBase: plan.Pick(s, 200*us, ms), DelayJitter: 200 * us, FIFO: true},
+		Disk:    plan.Disk{FsyncBase: plan.Pick(s, 200*us, 2*ms), FsyncJitter: 500 * us, ApplyJitter: 50 * us},
+	}
+	p.Settings.LeaseReads = s.IntN(2) == 0
+	p.Settings.MaxClockDrift = 200
+	p.Settings.ApplyDelay = 20 * ms
+	p.Settings.CompactBytes = 1 << 20
+	p.Settings.FlushEvery = 1000
+	if sharded {
+		p.Sharding = &plan.Sharding{
+			Partitions: plan.Pick(s, 2, 4, 6), Replicas: 3, ReportEvery: time.Second, QuiesceAfter: time.Second,
+			DeadAfter: 5 * time.Minute, FlapDamping: time.Minute, ExpectFor: 30 * time.Second, MaxMoves: 8,
+		}
+	}
+	t := Trial{Calls: plan.Pick(s, callKinds...), ValueBytes: 64, Clients: plan.Pick(s, 1, 3, 24)}
+	t.drawCosts(p, s)
+	t.drawDisturbance(p, s)
+	Workload.Add(p, t)
+	p.HealAt = t.endAt().Truncate(time.Second) + time.Second
+	drawRegisters(p, s)
+	return p
+}
+
+// drawCosts chooses the bottleneck. It limits a node to about a hundred calls per second, which
+// keeps the run cheap. The batches of that resource are scaled down with it.
+func (t *Trial) drawCosts(p *plan.Plan, s *rand.Rand) {
+	perCall := plan.Pick(s, 8*ms, 16*ms)
+	if p.Sharded() {
+		perCall += 4 * ms // several nodes share the work
+	}
+	switch {
+	case t.Calls == lists || t.Calls == keyspaceRanges:
+		p.Costs.Record = perCall / storedKeys
+		return
+	case t.Calls == gets:
+		p.Costs.Record = perCall / keysPerGet
+		return
+	case t.Calls == largePuts:
+		t.ValueBytes = 2 << 10
+		p.Limits = limits.Set{limit.LargeWriteBytes: 1 << 10, limit.LargeAdmittedBytes: 4 << 10, limits.ClientLargeBytes: 1 << 10}
+		perCall /= 2 // large writes get only a part of the node's time
+	case s.IntN(3) == 0:
+		p.Costs.Record = perCall / 4
+		p.Settings.MaxApplyBytes = 2 << 10
+		return
+	default:
+		t.ValueBytes = 1 << 10
+	}
+	rate := int64(t.ValueBytes) * int64(time.Second/perCall)
+	p.Settings.MaxAppendBytes = 8 * t.ValueBytes
+	if s.IntN(2) == 0 {
+		p.Costs.LinkBytesPerSecond = rate
+	} else {
+		p.Costs.DiskBytesPerSecond = rate
+	}
+}
+
+func (t *Trial) drawDisturbance(p *plan.Plan, s *rand.Rand) {
+	t.Disturbance = plan.Pick(s, burst, burst, burst, overload, overload, stall, allDisksSlow, allLinksSlow,
+		plan.Pick(s, slowDisk, hungDisk), plan.Pick(s, lastingFaults...))
+	t.Percent = plan.Pick(s, 20, 60, 60)
+	t.Timeout = plan.Pick(s, time.Second, 2*time.Second)
+	if t.lasting() || t.allSlow() {
+		t.drawFault(p, s)
+		return
+	}
+	t.Released = s.IntN(3) == 0
+	switch t.Disturbance {
+	case burst:
+		// The ideal time to drain the burst is the same at each level of load.
+		t.Length = plan.Pick(s, 5*time.Second, 7500*ms) * time.Duration(100-t.Percent) / 100
+		t.Timeout = plan.Pick(s, t.Timeout, 5*time.Second, 2*t.drainTime(t.Length))
+	case overload:
+		t.Length = 8 * time.Second
+		if t.Released {
+			t.Timeout = 3 * time.Second // the nodes do not know it, so it must exceed their own bounds
+		}
+	case stall:
+		t.Length = plan.Pick(s, 1500*ms, 1500*ms, 3*time.Second)
+	}
+}
+
+func (t *Trial) drawFault(p *plan.Plan, s *rand.Rand) {
+	t.Group = s.IntN(8)
+	// The nodes that remain must be able to carry the load, even if one of them leads all groups.
+	t.Percent = 20
+	switch {
+	case t.allSlow():
+		t.Delay = plan.Pick(s, 120*ms, 200*ms, 350*ms, 500*ms)
+		t.Length = plan.Pick(s, 0, 8*time.Second)
+		t.Timeout = 2*time.Second + 16*t.Delay
+		t.Percent = 10
+		// Windows of a few writes per round trip would allow less than that load.
+		p.Limits = p.Limits.Without(limit.LargeAdmittedBytes, limits.ClientLargeBytes)
+		return
+	case t.Disturbance == slowDisk || t.Disturbance == slowLinks:
+		t.Delay = plan.Pick(s, 300*ms, 800*ms)
+	case t.Disturbance == paused:
+		// A client learns of a silent leader only by waiting for it, so each needs enough calls to
+		// have used every partition before the judged ones.
+		t.Clients = min(t.Clients, 3)
+	}
+	t.Follower = !p.Sharded() && s.IntN(4) == 0
+}
+
+// drawRegisters adds a few operations whose history is checked for linearizability.
+func drawRegisters(p *plan.Plan, s *rand.Rand) {
+	for at := baselineAt; at < p.HealAt; at += plan.Between(s, ms, 2*time.Second) {
+		op := plan.Operation{At: at, Client: 1 + s.IntN(p.Clients), Kind: history.Get, Key: "k1"}
+		if s.IntN(2) == 0 {
+			op.Kind = history.Put
+			op.Value = fmt.Sprintf("v%d", len(p.Operations)+1)
+		}
+		p.Operations = append(p.Operations, op)
+	}
+}

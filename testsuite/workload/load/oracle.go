@@ -1,0 +1,229 @@
+package load
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Oracles returns no names, because the violations are those of liveness.
+func (definition) Oracles() []string { return nil }
+
+// violate records the first violation of each aspect. The trial goes on, so that one symptom does
+// not hide the others.
+func (d *driver) violate(aspect, format string, args ...any) {
+	if d.violated[aspect] {
+		return
+	}
+	d.violated[aspect] = true
+	d.run.Violate(verdict.Violationf(verdict.OracleLiveness, "load/"+aspect, "%s, with %s at %d %% of one call per %v: %s",
+		d.Disturbance, d.Calls, d.Percent, d.perCall.Round(10*us), fmt.Sprintf(format, args...)))
+}
+
+func (d *driver) count(what string, n int) { d.run.Oracle.Count("load "+what, int64(n)) }
+
+// begunIn returns the calls that began in the period [from, to).
+func (d *driver) begunIn(from, to time.Duration) []*call {
+	first := func(at time.Duration) int {
+		return sort.Search(len(d.calls), func(i int) bool { return d.calls[i].began >= at })
+	}
+	return d.calls[first(from):first(to)]
+}
+
+// completedIn counts the calls that succeeded in the period [from, to).
+func (d *driver) completedIn(from, to time.Duration) (n int) {
+	for _, c := range d.calls {
+		if c.ok && c.ended >= from && c.ended < to {
+			n++
+		}
+	}
+	return n
+}
+
+func (d *driver) judgedCalls() []*call { return d.begunIn(d.recoveredAt(), d.recoveredAt()+judgedFor) }
+
+func (d *driver) judgedCallsEnded() bool {
+	return d.now() >= d.recoveredAt()+judgedFor && !slices.ContainsFunc(d.judgedCalls(), func(c *call) bool { return c.ended == 0 })
+}
+
+// startOracles schedules the checks of the trial. It is called just before the disturbance.
+func (d *driver) startOracles() {
+	if d.loadAlone() {
+		d.forbidElections()
+		d.limitAmplification()
+	}
+	if d.Disturbance == overload && d.Length > d.Timeout {
+		d.at(disturbAt+d.Length, d.checkGoodput)
+	}
+	if d.Disturbance == hungDisk {
+		d.at(d.recoveredAt()-hangNoticedWithin, d.expectResignation)
+	}
+	d.at(d.judgeAt(), d.judge)
+}
+
+func (d *driver) judge() {
+	d.count("trials", 1)
+	d.count("trials with "+d.Disturbance, 1)
+	d.count("calls offered", len(d.calls))
+	d.count("calls completed", d.completedIn(0, d.now()))
+	switch {
+	case d.lasting():
+		d.require("majority/latency", d.judgedCalls(), 90, 3*d.baselineLatency()+100*ms)
+	case d.allSlow():
+		d.require("slow/service", d.judgedCalls(), 90, d.Timeout)
+		d.requireTransfer(transferTries)
+	default:
+		d.require("recovery", d.judgedCalls(), 90, d.Timeout)
+	}
+	if d.fits() {
+		d.count("bursts that fit their deadlines", 1)
+		d.require("burst", d.begunIn(disturbAt, d.recoveredAt()), 100, d.Timeout)
+	}
+}
+
+// require checks that a percentage of some calls have succeeded within a latency.
+func (d *driver) require(aspect string, calls []*call, percent int, latency time.Duration) {
+	good := 0
+	var firstErr error
+	for _, c := range calls {
+		if c.ok && c.ended-c.began <= latency {
+			good++
+		}
+		firstErr = cmp.Or(firstErr, c.err)
+	}
+	d.count("calls judged", len(calls))
+	if good < len(calls)*percent/100 {
+		d.violate(aspect, "only %d of the %d calls from %v on have succeeded within %v (first error: %v)",
+			good, len(calls), calls[0].began.Round(ms), latency.Round(ms), firstErr)
+	}
+}
+
+// baselineLatency returns the longest latency of the calls that ended before the disturbance.
+func (d *driver) baselineLatency() (longest time.Duration) {
+	for _, c := range d.begunIn(baselineAt, disturbAt) {
+		if c.ok && c.ended < disturbAt {
+			longest = max(longest, c.ended-c.began)
+		}
+	}
+	return longest
+}
+
+// checkGoodput requires that an overloaded cluster spends most of its capacity on calls that meet
+// their deadlines. The first calls find empty queues, so they do not count.
+func (d *driver) checkGoodput() {
+	percent := 70
+	if d.Released {
+		percent = 50 // a node cannot tell a retry that is about to expire from a new call
+	}
+	possible := int((d.Length - d.Timeout) / d.perCall)
+	completed := d.completedIn(disturbAt+d.Timeout, d.now())
+	if completed < possible*percent/100 {
+		d.violate("goodput", "at %d times its capacity, the cluster has completed %d calls in the time for %d", overloadFactor, completed, possible)
+	}
+}
+
+func (d *driver) forbidElections() {
+	deposed := d.run.Oracle.Evidence.Count("leaders deposed")
+	d.every(100*ms, d.judgeAt(), func() {
+		if d.run.Oracle.Evidence.Count("leaders deposed") > deposed {
+			d.violate("isolation/election", "load alone has ended a leadership")
+		}
+	})
+}
+
+// limitAmplification checks the calls that need one request and at most one log entry.
+func (d *driver) limitAmplification() {
+	if d.run.Plan.Sharded() && (d.Calls == transactions || d.Calls == gets) {
+		return
+	}
+	d.run.Oracle.OnAppend = d.appended
+	if d.Released {
+		return
+	}
+	operationsBefore, attemptsBefore := d.attempts()
+	d.at(d.judgeAt(), func() {
+		operations, attempts := d.attempts()
+		operations -= operationsBefore
+		attempts -= attemptsBefore
+		// Each client may start with a few retries in its budget.
+		if attempts > operations*12/10+10*d.Clients {
+			d.violate("amplification/attempts", "%d operations took %d attempts that no node has rejected", operations, attempts)
+		}
+	})
+}
+
+func (d *driver) attempts() (operations, attempts int) {
+	for _, c := range d.clients {
+		operations += c.operations
+		attempts += c.attempts
+	}
+	return operations, attempts
+}
+
+// expirySlack allows for the way of a request to its node, and for the encoding of a large write.
+const expirySlack = 100 * ms
+
+// appended checks an entry that a leader has appended. A retry that arrives after the commit of the
+// first copy may have crossed the response, so it may be appended.
+func (d *driver) appended(e *raft.Entry, committed uint64) {
+	number, found := stampIn(e.Data)
+	if !found || number >= len(d.calls) {
+		return
+	}
+	d.count("appends checked", 1)
+	c := d.calls[number]
+	if c.term == e.Term && c.index > committed {
+		d.violate("amplification/duplicate", "entry %d repeats entry %d, which is not yet committed", e.Index, c.index)
+	}
+	if late := d.now() - c.began - c.timeout; late > expirySlack && !d.Released {
+		d.violate("amplification/expired", "entry %d was appended %v after the deadline of its call", e.Index, late.Round(ms))
+	}
+	c.index = e.Index
+	c.term = e.Term
+}
+
+// hangNoticedWithin is how long a node may keep a leadership while a write to its disk hangs.
+const hangNoticedWithin = 6 * time.Second
+
+// expectResignation requires that the victim also gives up the groups that no call uses.
+func (d *driver) expectResignation() {
+	if d.run.Cluster.Process(d.victim).LaneDepth(env.LaneWAL) == 0 {
+		return // a node that has not written cannot know
+	}
+	d.run.World.After(hangNoticedWithin, func() {
+		for _, group := range d.run.Cluster.Groups() {
+			if d.run.Cluster.LeaderOf(group) == d.victim {
+				d.violate("majority/leader", "node %d still leads group %d, although its disk hangs", d.victim, group)
+			}
+		}
+	})
+}
+
+// requireTransfer asks for a leadership transfer until one has succeeded.
+func (d *driver) requireTransfer(tries int) {
+	if tries == 0 {
+		d.violate("slow/transfer", "group %d has not transferred its leadership in %d tries", d.group(), transferTries)
+		return
+	}
+	const counter = "leaders elected by transfer"
+	before := d.run.Oracle.Evidence.Count(counter)
+	if leader := d.run.Cluster.LeaderOf(d.group()); leader != 0 {
+		req := new(kvpb.TransferLeaderRequest)
+		if d.run.Plan.Sharded() {
+			req.Partition = uint64(d.group())
+		}
+		d.run.Cluster.TransferLeader(leader, req, func(*kvpb.TransferLeaderResponse) {})
+	}
+	d.run.World.After(d.transferTime(), func() {
+		if d.run.Oracle.Evidence.Count(counter) == before {
+			d.requireTransfer(tries - 1)
+		}
+	})
+}
