@@ -25,8 +25,8 @@
 //	       Run is an event without a Turn. A paused or slow process handles its queued inputs in
 //	       arrival order, one per event, or Config.InputsPerTurn at a time.
 //	SIM-6  A job is Run after its lane's latency, counted from when the job before it
-//	       was Run. A crash before Run loses the job; a crash between Run and Done
-//	       leaves the work done and unacknowledged.
+//	       was Run and the time charged to that job has passed. A crash before Run loses the job; a
+//	       crash between Run and Done leaves the work done and unacknowledged.
 //	SIM-7  A message is lost when its link is cut at the time it is sent or at the time it would
 //	       arrive. Messages of an earlier incarnation still arrive. Messages to oneself always
 //	       arrive, in order, at the same time. A message that was changed after Send causes a panic

@@ -163,6 +163,18 @@ func TestBandwidthSpreadsMessages(t *testing.T) {
 	require.EqualValues(t, 2, w.Stats().Throttled)
 }
 
+// Goal: channels that share a bandwidth slow each other down, but a small message does not wait for
+// another channel's queue. Method: a small message between two large ones of another channel.
+func TestChannelsShareTheBandwidth(t *testing.T) {
+	w, a, b := pair(t, Config{Link: LinkConfig{BytesPerSecond: 1000, SharedBandwidth: true}})
+	a.h.Send(2, env.ChannelSnapshot, make([]byte, 500))
+	a.h.Send(2, env.ChannelControl, make([]byte, 100))
+	a.h.Send(2, env.ChannelSnapshot, make([]byte, 400))
+	drain(w)
+	step := env.Instant(100 * time.Millisecond)
+	require.Equal(t, []env.Instant{2 * step, 5 * step, 10 * step}, b.times)
+}
+
 // Goal: a full link rejects messages. Method: send three messages on a link for two, then one
 // more.
 func TestFullLinkDrops(t *testing.T) {

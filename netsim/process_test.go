@@ -358,6 +358,19 @@ func TestSlowAndStalledLanes(t *testing.T) {
 	require.Zero(t, w.Process(2).LaneStats(env.LaneWAL))
 }
 
+// Goal: a charge delays the end of its job and the next job of the lane (SIM-6), and a charge
+// outside a job delays nothing. Method: two jobs at once.
+func TestChargesOccupyTheLane(t *testing.T) {
+	w, a, _ := pair(t, Config{})
+	p := w.Process(1)
+	p.Charge(time.Hour)
+	for range 2 {
+		a.h.Submit(env.LaneApply, &job{p: a, name: "j", run: func() { p.Charge(100) }})
+	}
+	drain(w)
+	require.EqualValues(t, 200, w.Now())
+}
+
 // Goal: the tail of the WAL lane counts as fsync stalls. Method: a tail that always hits.
 func TestFsyncStalls(t *testing.T) {
 	cfg := Config{}

@@ -71,6 +71,7 @@ func TestChaosUnshardedClusters(t *testing.T) {
 		verdict.CounterAcknowledged, "leaders deposed", "durability audits", "world DroppedCut", "world LostSectors",
 		"world FuseCrashes", "world Reordered", "world Duplicated", "world SyncErrors", "operations unknown",
 		"partitions read from snapshots", "locks taken", "locks lost", "guarded writes refused",
+		"load calls judged",
 	} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
@@ -86,6 +87,7 @@ func TestChaosShardedClusters(t *testing.T) {
 		verdict.CounterAcknowledged, "durability audits", "nodes that joined", "placements changed", "replicas added",
 		"replicas destroyed", "replicas replaced", "snapshots installed", "fault drain took effect", "fault retire took effect",
 		"fault wipe took effect", "partitions read from snapshots", "locks taken", "locks lost", "guarded writes refused",
+		"load calls judged",
 	} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}

@@ -46,12 +46,16 @@ var simulatedOnly = []struct {
 	{load.Workload, "it needs the costs of links, disks and jobs, which only the simulation has"},
 }
 
-// ListSkipped calls skipped for each workload of a plan that real clients do not execute (REAL-1).
+// ListSkipped calls skipped for each workload of a plan that real clients do not execute (REAL-1),
+// and for its costs.
 func ListSkipped(p *plan.Plan, skipped func(workload, why string)) {
 	for _, s := range simulatedOnly {
 		if s.workload.In(p) {
 			skipped(s.workload.Name(), s.why)
 		}
+	}
+	if p.Costs != (plan.Costs{}) {
+		skipped("costs", "only simulated links, disks and jobs have them")
 	}
 }
 

@@ -19,6 +19,7 @@ func Evidence(e *verdict.Evidence) string {
 		{"transactions", outcomesOf(e, "transactions").String()},
 		{"features", counters(e, "events of watches", "increments acknowledged", "keys expired", "locks taken", "backups restored")},
 		{"faults", faults(e)},
+		{"availability", counters(e, "load trials", "load calls judged", "load leases renewed")},
 		{"raft", counters(e, "leaders elected", "configurations committed", "log compactions", "snapshots installed")},
 		{"placement", counters(e, "nodes that joined", "placements changed", "replicas added", "replicas destroyed")},
 		{"limits", limits(e)},

@@ -21,6 +21,9 @@ func Run(p *plan.Plan, v *verdict.Verdict, elapsed time.Duration) string {
 	if kinds := faultsOf(&v.Evidence); len(kinds) > 0 {
 		faults = list(kinds, len(kinds))
 	}
+	if trials, _ := matching(&v.Evidence, "load trials with ", ""); len(trials) > 0 {
+		faults = "load trial with " + trials[0].Name
+	}
 	checked := count(outcomesOf(&v.Evidence, "operations").total(), "operation")
 	if n := outcomesOf(&v.Evidence, "transactions").total(); n > 0 {
 		checked += " and " + count(n, "transaction")
