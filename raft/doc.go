@@ -127,7 +127,7 @@
 //	        when it was asked later, or while it holds a lease; or by a follower at such an index of
 //	        its leader. Pending reads are bounded, and none waits where no leader is known.
 //	RAFT-11 Only a leader transfers its leadership, to another replica, for at most one
-//	        ElectionTimeout.
+//	        ResponseTimeout.
 //	RAFT-12 A leader that sent MsgTimeoutNow holds no lease for the rest of its term.
 //	RAFT-13 The configuration in effect comes from the newest configuration entry in the log, or the
 //	        one where the log starts; the peers are its other members.
@@ -152,4 +152,7 @@
 //	RAFT-21 A suspicion (SuspectLeader) ends with the next message of the leader. It has no effect
 //	        before the leader is late with a heartbeat, and never while this replica may back a
 //	        lease.
+//	RAFT-22 The timeout of an election doubles, up to 16 times ElectionTimeout, with each term that
+//	        finds no leader and each pre-vote that is granted too late. A leader resets it. Neither
+//	        the detection of a silent leader nor a lease depends on it (timeouts.go).
 package raft

@@ -149,7 +149,7 @@ func (r *Raft) checkTransfer() error {
 	switch {
 	case r.role != Leader && t.to != 0:
 		return fmt.Errorf("RAFT-11: transfers a leadership to %d that it does not have", t.to)
-	case t.to != 0 && (t.to == r.id || t.until > r.now+r.cfg.ElectionTimeout):
+	case t.to != 0 && (t.to == r.id || t.until > r.now+(1+2*maxAllowance)*r.cfg.ElectionTimeout):
 		return fmt.Errorf("RAFT-11: transfers its leadership to %d until %v, now is %v", t.to, t.until, r.now)
 	case t.sentRound != 0 && !r.leading.sentTimeoutNow:
 		return fmt.Errorf("RAFT-12: sent MsgTimeoutNow to %d and keeps its lease", t.to)
@@ -239,7 +239,7 @@ func (r *Raft) checkFollowerCommit() error {
 // checkQuiescence checks that a quiescent replica has nothing to do, and does not change.
 func (r *Raft) checkQuiescence() error {
 	if r.role == Leader && r.leading.wakeRound > 0 {
-		if _, ok := r.leading.starts.of(r.leading.wakeRound - 1); ok {
+		if _, ok := r.leading.starts.find(r.leading.wakeRound - 1); ok {
 			return fmt.Errorf("RAFT-18: remembers a round before %d, which ended its quiescence", r.leading.wakeRound)
 		}
 	}

@@ -72,14 +72,14 @@ func (s *roundStarts) add(round uint64, at time.Duration) {
 	s.count++
 }
 
-// of returns when the newest remembered round up to this one began.
-func (s *roundStarts) of(round uint64) (time.Duration, bool) {
+// find returns the newest remembered round up to this one.
+func (s *roundStarts) find(round uint64) (roundStart, bool) {
 	for i := s.count - 1; i >= max(0, s.count-leaseRounds); i-- {
 		if start := s.starts[i%leaseRounds]; start.round <= round {
-			return start.at, true
+			return start, true
 		}
 	}
-	return 0, false
+	return roundStart{}, false
 }
 
 // leaseLength is how long a lease lasts from the start of the round that a quorum echoed.
@@ -99,11 +99,11 @@ func (r *Raft) LeaseEnd() time.Duration {
 	if !r.cfg.LeaseReads || r.role != Leader || r.leading.sentTimeoutNow {
 		return 0
 	}
-	at, ok := r.leading.starts.of(r.config.CommittedIndex(r.roundOf))
+	start, ok := r.leading.starts.find(r.config.CommittedIndex(r.roundOf))
 	if !ok {
 		return 0
 	}
-	return at + r.cfg.leaseLength()
+	return start.at + r.cfg.leaseLength()
 }
 
 // mayBackLease reports whether a leader's lease may still rely on this replica to take no part in

@@ -157,13 +157,13 @@ func TestRoundStartsAreBounded(t *testing.T) {
 	for i := range uint64(100) {
 		s.add(10*i, time.Duration(i))
 	}
-	_, ok := s.of(10*(100-leaseRounds) - 1)
+	_, ok := s.find(10*(100-leaseRounds) - 1)
 	require.False(t, ok)
-	at, ok := s.of(10*(100-leaseRounds) + 9)
+	start, ok := s.find(10*(100-leaseRounds) + 9)
 	require.True(t, ok)
-	require.Equal(t, time.Duration(100-leaseRounds), at)
-	at, _ = s.of(1 << 40)
-	require.Equal(t, time.Duration(99), at)
+	require.Equal(t, time.Duration(100-leaseRounds), start.at)
+	start, _ = s.find(1 << 40)
+	require.Equal(t, time.Duration(99), start.at)
 }
 
 // Claim (LEASE-05): a replica that heard a leader answers no vote request for an ElectionTimeout,

@@ -259,7 +259,7 @@ type catchUp struct {
 	// target ends the current round, 0 if there is nothing to replicate; began is when it started.
 	target uint64
 	began  time.Duration
-	// fast: the newest complete round took less than an election timeout.
+	// fast: the newest complete round took less than a ResponseTimeout.
 	fast bool
 }
 
@@ -281,14 +281,14 @@ func (c *catchUp) observe(match, last uint64, now, limit time.Duration) {
 }
 
 // CaughtUp reports whether a learner may become a voter, as seen by this leader: its last round of
-// catching up took less than an ElectionTimeout, as did the current one so far, and it responded
+// catching up took less than a ResponseTimeout, as did the current one so far, and it responded
 // within one (dissertation §4.2.1).
 func (r *Raft) CaughtUp(id ReplicaID) bool {
 	p := r.peer(id)
 	if r.role != Leader || p == nil || p.voter {
 		return false
 	}
-	limit := r.cfg.ElectionTimeout
+	limit := r.ResponseTimeout()
 	return p.catchUp.fast && r.sinceHeard(p) < limit && (p.catchUp.target == 0 || r.now-p.catchUp.began < limit)
 }
 

@@ -66,6 +66,8 @@ func TestPaper52_TimeoutsAreRandomised(t *testing.T) {
 				first[wait] = true
 			}
 			l.timeout()
+			// Without a leader, the next timeout would be longer (RAFT-22).
+			l.receive(raft.Message{Type: raft.MsgHeartbeat, From: 2, Term: l.r.Term(), Round: 1})
 		}
 	}
 	require.Len(t, first, servers, "servers that start together must not time out together")

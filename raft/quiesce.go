@@ -94,7 +94,7 @@ func (r *Raft) unquiesce() {
 	}
 	r.beginRound()
 	r.leading.wakeRound = r.leading.round
-	r.leading.quorum = r.now + r.cfg.ElectionTimeout
+	r.awaitFirstResponses()
 	for i := range r.peers {
 		r.peers[i].lastContact = r.now
 	}

@@ -144,7 +144,11 @@ func (r *Raft) PeerMatch(id ReplicaID) uint64 {
 }
 
 // InTouch reports whether the replica leads, or has heard from its leader within two election
-// timeouts. Leader alone does not tell, because a learner never campaigns.
+// timeouts. Leader alone does not tell, because a learner never campaigns. A replica that takes
+// part in a slow election is in touch too, since a majority has granted its pre-vote.
 func (r *Raft) InTouch(now time.Duration) bool {
+	if r.cfg.PreVote && r.electing() && now-r.election.termBegan < r.electionTimeout()+r.diskAllowance() {
+		return true
+	}
 	return r.role == Leader || r.leader != 0 && (r.Quiescent() || now-r.election.lastContact < 2*r.cfg.ElectionTimeout)
 }

@@ -25,7 +25,7 @@ type transfer struct {
 // Transfer transfers the leadership to another voter. 0 picks the best one that responded within
 // the last ElectionTimeout: of the highest priority (confchange.Member.Priority), then with the
 // longest log. The leader takes no proposals until the target has its whole log and was told to
-// campaign, for at most one ElectionTimeout. Success is not guaranteed; Leader returns the outcome.
+// campaign, for at most one ResponseTimeout. Success is not guaranteed; Leader returns the outcome.
 // Errors: ErrNotLeader, ErrTransferring if a transfer to another replica is in progress,
 // ErrBadTransfer.
 func (r *Raft) Transfer(now time.Duration, to ReplicaID) error {
@@ -46,7 +46,7 @@ func (r *Raft) Transfer(now time.Duration, to ReplicaID) error {
 	if to == r.id || r.peer(to) == nil || !r.isIncomingVoter(to) {
 		return ErrBadTransfer
 	}
-	r.leading.transfer = transfer{to: to, until: r.now + r.cfg.ElectionTimeout}
+	r.leading.transfer = transfer{to: to, until: r.now + r.ResponseTimeout()}
 	return nil
 }
 
@@ -102,7 +102,7 @@ func (r *Raft) transferAway() {
 		r.becomeFollower(r.term)
 		return
 	}
-	r.leading.transfer = transfer{to: to, until: r.now + r.cfg.ElectionTimeout}
+	r.leading.transfer = transfer{to: to, until: r.now + r.ResponseTimeout()}
 }
 
 // mustStepDown reports whether this leader only waits for its transfer.

@@ -278,6 +278,7 @@ type Config struct {
 	HeartbeatInterval time.Duration
 	// ElectionTimeout is the minimum time without a leader before a replica campaigns; each timeout
 	// is drawn from [1.2,1.6) times this (§5.2). It must be at least twice HeartbeatInterval.
+	// Elections get more time while disks or links are slow (RAFT-22).
 	ElectionTimeout time.Duration
 	// OnViolation is called with a message that contradicts a committed entry or the leader of a
 	// term; the message is then dropped. No correct member sends one: it is from a process that

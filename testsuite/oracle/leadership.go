@@ -194,7 +194,8 @@ func (o *groupWatch) observeQuorum(w *watched, core *raft.Raft) {
 	if s.NoCheckQuorum || o.cluster.World.Now() < w.alone.next {
 		return
 	}
-	limit := quorumTimeouts * s.ElectionTimeout
+	// On slow links, the first responses to a leader take that much longer.
+	limit := quorumTimeouts*s.ElectionTimeout + 2*core.RoundTrip()
 	if core.Quiescent() || heardFrom(core.Status(), limit) {
 		w.alone = isolation{next: o.cluster.World.Now().Add(s.ElectionTimeout)}
 		return

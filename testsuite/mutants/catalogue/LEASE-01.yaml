@@ -10,9 +10,9 @@ specification:
 edits:
   - package: raft
     func: Raft.LeaseEnd
-    old: 'return at + r.cfg.leaseLength()'
+    old: 'return start.at + r.cfg.leaseLength()'
     new: |
       for i := range r.peers {
-      	at = max(at, r.peers[i].lastContact)
+      	start.at = max(start.at, r.peers[i].lastContact)
       }
-      return at + r.cfg.leaseLength()
+      return start.at + r.cfg.leaseLength()

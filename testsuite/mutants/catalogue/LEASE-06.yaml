@@ -10,10 +10,10 @@ specification:
 edits:
   - package: raft
     func: Raft.LeaseEnd
-    old: 'at, ok := r.leading.starts.of(r.config.CommittedIndex(r.roundOf))'
+    old: 'start, ok := r.leading.starts.find(r.config.CommittedIndex(r.roundOf))'
     new: |
       var newest uint64
       for i := range r.peers {
       	newest = max(newest, r.peers[i].round)
       }
-      at, ok := r.leading.starts.of(newest)
+      start, ok := r.leading.starts.find(newest)

@@ -119,12 +119,19 @@ func (r *replica) checkVoteRequest(m *raft.Message) {
 	}
 }
 
+// maxBackoff is the factor by which the timeout of an election may grow.
+const maxBackoff = 16
+
 // checkTimer checks that a replica that is not quiescent will act in time without any input: a
 // leader sends heartbeats, and another voter campaigns.
 func (r *replica) checkTimer() {
 	limit := r.cfg.ElectionTimeout * 8 / 5
-	if r.lead != nil {
+	switch {
+	case r.lead != nil:
 		limit = r.cfg.HeartbeatInterval
+	case r.core.Leader() == 0:
+		// An election backs off, and allows for a slow disk (RAFT-22).
+		limit = maxBackoff*limit + hangTimeouts*r.cfg.ElectionTimeout
 	}
 	if r.quiescent || r.core.Deadline() <= r.now()+limit {
 		return
