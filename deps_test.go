@@ -53,7 +53,7 @@ var sets = map[string]string{
 	"pure": "decisions raft/... hashing/... github.com/cespare/xxhash/v2 " +
 		"bytes cmp container/heap container/list encoding/binary encoding/hex errors fmt hash hash/crc32 io io/fs iter maps math " +
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
-	"decisions": "kv/feature kv/limit kv/ordered kv/kvop kv/keyspace kv/etcd/stream kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
+	"decisions": "kv/feature kv/limit kv/flow kv/health kv/ordered kv/kvop kv/keyspace kv/etcd/stream kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
 	"shells":    "kv/auth kv/client kv/etcd kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",

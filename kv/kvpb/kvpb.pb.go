@@ -158,6 +158,9 @@ const (
 	// FEATURE_LEVEL_TOO_LOW: the request needs a higher feature level than the cluster has. An
 	// operator must run `holdfast cluster upgrade`.
 	Reason_FEATURE_LEVEL_TOO_LOW Reason = 8
+	// WAITED_TOO_LONG, with OVERLOADED, means that the request has used up too much of its timeout_ms
+	// in a queue. A retry within the same deadline would fare no better.
+	Reason_WAITED_TOO_LONG Reason = 9
 )
 
 // Enum value maps for Reason.
@@ -172,6 +175,7 @@ var (
 		6: "OTHER_RESTORE",
 		7: "UNSUPPORTED_RESTORE_OP",
 		8: "FEATURE_LEVEL_TOO_LOW",
+		9: "WAITED_TOO_LONG",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -183,6 +187,7 @@ var (
 		"OTHER_RESTORE":          6,
 		"UNSUPPORTED_RESTORE_OP": 7,
 		"FEATURE_LEVEL_TOO_LOW":  8,
+		"WAITED_TOO_LONG":        9,
 	}
 )
 
@@ -1237,7 +1242,11 @@ type Request struct {
 	ReservationShared bool `protobuf:"varint,74,opt,name=reservation_shared,json=reservationShared,proto3" json:"reservation_shared,omitempty"`
 	// lock_query, for WRITE and for the first page of a SCAN, asks about the queue of the distributed
 	// lock whose keys begin with scan_prefix. It requires permission to read that prefix.
-	LockQuery     *LockQuery `protobuf:"bytes,80,opt,name=lock_query,json=lockQuery,proto3" json:"lock_query,omitempty"`
+	LockQuery *LockQuery `protobuf:"bytes,80,opt,name=lock_query,json=lockQuery,proto3" json:"lock_query,omitempty"`
+	// timeout_ms is how much longer the caller waits for the response. A busy node rejects the request
+	// with OVERLOADED instead of starting it too late. Without a timeout, a request waits for its turn
+	// for at most a second. Nodes of older versions ignore the field.
+	TimeoutMs     uint32 `protobuf:"varint,90,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1522,6 +1531,13 @@ func (x *Request) GetLockQuery() *LockQuery {
 		return x.LockQuery
 	}
 	return nil
+}
+
+func (x *Request) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
 }
 
 type Response struct {
@@ -4568,7 +4584,9 @@ type NodeStatus struct {
 	Security *Security `protobuf:"bytes,18,opt,name=security,proto3" json:"security,omitempty"`
 	// disk is unset unless StatusRequest.usage asks for it. It is also unset if the disk has not
 	// responded for a minute, and in versions that do not measure it.
-	Disk          *DiskUsage `protobuf:"bytes,19,opt,name=disk,proto3" json:"disk,omitempty"`
+	Disk *DiskUsage `protobuf:"bytes,19,opt,name=disk,proto3" json:"disk,omitempty"`
+	// problems are what keeps the node from serving at its usual speed, the most severe first.
+	Problems      []*NodeProblem `protobuf:"bytes,20,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4736,6 +4754,78 @@ func (x *NodeStatus) GetDisk() *DiskUsage {
 	return nil
 }
 
+func (x *NodeStatus) GetProblems() []*NodeProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// NodeProblem is a reason why a running node serves slowly, or not at all.
+type NodeProblem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// state is "stalled", "slow" or "overloaded".
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// cause is "disk", "engine" or "network" for the first two, and "writes", "reads" or "requests"
+	// for an overload.
+	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	// message describes the problem to an operator.
+	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeProblem) Reset() {
+	*x = NodeProblem{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeProblem) ProtoMessage() {}
+
+func (x *NodeProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeProblem.ProtoReflect.Descriptor instead.
+func (*NodeProblem) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *NodeProblem) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *NodeProblem) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *NodeProblem) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 // Security says who may call a node.
 type Security struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4754,7 +4844,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4766,7 +4856,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4779,7 +4869,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Security) GetTls() bool {
@@ -4828,7 +4918,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4840,7 +4930,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4853,7 +4943,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -4966,7 +5056,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5068,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5081,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -5039,7 +5129,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +5141,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +5154,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -5084,7 +5174,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5096,7 +5186,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5109,7 +5199,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -5129,7 +5219,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5231,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5244,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -5174,7 +5264,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5186,7 +5276,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5199,7 +5289,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -5235,7 +5325,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5247,7 +5337,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5260,7 +5350,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -5317,7 +5407,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5329,7 +5419,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5342,7 +5432,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -5373,7 +5463,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5475,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5488,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -5469,7 +5559,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5481,7 +5571,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5494,7 +5584,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5623,7 +5713,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5635,7 +5725,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5648,7 +5738,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5698,7 +5788,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5710,7 +5800,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5723,7 +5813,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5751,7 +5841,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5853,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5866,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -5809,7 +5899,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5821,7 +5911,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5834,7 +5924,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -5886,7 +5976,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +5988,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +6001,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -5950,7 +6040,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5962,7 +6052,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5975,7 +6065,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 type PlacementResponse struct {
@@ -6003,7 +6093,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6015,7 +6105,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6028,7 +6118,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -6138,7 +6228,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6150,7 +6240,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6163,7 +6253,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6284,7 +6374,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6296,7 +6386,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6309,7 +6399,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6399,7 +6489,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6411,7 +6501,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6424,7 +6514,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6453,7 +6543,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +6555,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +6568,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6538,7 +6628,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6550,7 +6640,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6563,7 +6653,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 type RecentResponse struct {
@@ -6581,7 +6671,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6593,7 +6683,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6606,7 +6696,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6656,7 +6746,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6668,7 +6758,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6681,7 +6771,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6738,7 +6828,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6750,7 +6840,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6763,7 +6853,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -6845,7 +6935,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6857,7 +6947,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6870,7 +6960,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -6944,7 +7034,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6956,7 +7046,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6969,7 +7059,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -7025,7 +7115,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7037,7 +7127,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7050,7 +7140,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7105,7 +7195,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\x12\x14\n" +
-	"\x05count\x18\x06 \x01(\x04R\x05count\"\xb9\t\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\"\xd8\t\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -7152,7 +7242,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x13reservation_release\x18I \x01(\bR\x12reservationRelease\x12-\n" +
 	"\x12reservation_shared\x18J \x01(\bR\x11reservationShared\x125\n" +
 	"\n" +
-	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\"\x8c\b\n" +
+	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18Z \x01(\rR\ttimeoutMs\"\x8c\b\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -7412,7 +7504,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
-	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\x81\x05\n" +
+	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xb7\x05\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -7435,7 +7527,12 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05level\x18\x10 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x18\x11 \x01(\rR\bmaxLevel\x121\n" +
 	"\bsecurity\x18\x12 \x01(\v2\x15.holdfast.v1.SecurityR\bsecurity\x12*\n" +
-	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\"\x83\x01\n" +
+	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\x124\n" +
+	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\"S\n" +
+	"\vNodeProblem\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\x83\x01\n" +
 	"\bSecurity\x12\x10\n" +
 	"\x03tls\x18\x01 \x01(\bR\x03tls\x12\x1a\n" +
 	"\boptional\x18\x02 \x01(\bR\boptional\x12\x18\n" +
@@ -7648,7 +7745,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\xe8\x01\n" +
+	"\aABORTED\x10\x14*\xfd\x01\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -7658,7 +7755,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x14METHOD_NOT_PERMITTED\x10\x05\x12\x11\n" +
 	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
 	"\x16UNSUPPORTED_RESTORE_OP\x10\a\x12\x19\n" +
-	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xab\x03\n" +
+	"\x15FEATURE_LEVEL_TOO_LOW\x10\b\x12\x13\n" +
+	"\x0fWAITED_TOO_LONG\x10\t*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -7788,7 +7886,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 69)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 70)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -7840,35 +7938,36 @@ var (
 		(*DiskUsage)(nil),              // 47: holdfast.v1.DiskUsage
 		(*Member)(nil),                 // 48: holdfast.v1.Member
 		(*NodeStatus)(nil),             // 49: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 50: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 51: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 52: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 53: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 54: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 55: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 56: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 57: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 58: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 59: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 60: holdfast.v1.Hello
-		(*Run)(nil),                    // 61: holdfast.v1.Run
-		(*Founding)(nil),               // 62: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 63: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 64: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 65: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 66: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 67: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 68: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 69: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 70: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 71: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 72: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 73: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 74: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 75: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 76: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 77: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 78: holdfast.v1.AccessGrant
+		(*NodeProblem)(nil),            // 50: holdfast.v1.NodeProblem
+		(*Security)(nil),               // 51: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 52: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 53: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 54: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 55: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 56: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 57: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 58: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 59: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 60: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 61: holdfast.v1.Hello
+		(*Run)(nil),                    // 62: holdfast.v1.Run
+		(*Founding)(nil),               // 63: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 64: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 65: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 66: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 67: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 68: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 69: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 70: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 71: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 72: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 73: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 74: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 75: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 76: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 77: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 78: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 79: holdfast.v1.AccessGrant
 	}
 )
 
@@ -7908,69 +8007,70 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	48, // 32: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
 	45, // 33: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
 	7,  // 34: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	50, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	51, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
 	47, // 36: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
-	52, // 37: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	53, // 38: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	54, // 39: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	55, // 40: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	56, // 41: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 42: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 43: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	61, // 44: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	61, // 45: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	62, // 46: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	60, // 47: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 48: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 49: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 50: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	68, // 51: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	69, // 52: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 53: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	74, // 54: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 55: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 56: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	77, // 57: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	78, // 58: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	33, // 59: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	35, // 60: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	37, // 61: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	39, // 62: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 63: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 64: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	31, // 65: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	23, // 66: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	41, // 67: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	51, // 68: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	58, // 69: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	64, // 70: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	66, // 71: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	70, // 72: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	72, // 73: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	75, // 74: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	63, // 75: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 76: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 77: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 78: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 79: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 80: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 81: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 82: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 83: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	49, // 84: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	57, // 85: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	59, // 86: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	65, // 87: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	67, // 88: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	71, // 89: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	73, // 90: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	76, // 91: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	63, // 92: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	76, // [76:93] is the sub-list for method output_type
-	59, // [59:76] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	50, // 37: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
+	53, // 38: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	54, // 39: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	55, // 40: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	56, // 41: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	57, // 42: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 43: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 44: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	62, // 45: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	62, // 46: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	63, // 47: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	61, // 48: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 49: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 50: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 51: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	69, // 52: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	70, // 53: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 54: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	75, // 55: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 56: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 57: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	78, // 58: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	79, // 59: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 60: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 61: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 62: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 63: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 64: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 65: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 66: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 67: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 68: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	52, // 69: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	59, // 70: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	65, // 71: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	67, // 72: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	71, // 73: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	73, // 74: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	76, // 75: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	64, // 76: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 77: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 78: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 79: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 80: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 81: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 82: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 83: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 84: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	49, // 85: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	58, // 86: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	60, // 87: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	66, // 88: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	68, // 89: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	72, // 90: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	74, // 91: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	77, // 92: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	64, // 93: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	77, // [77:94] is the sub-list for method output_type
+	60, // [60:77] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -7979,7 +8079,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		return
 	}
 	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[41].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[42].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -7992,7 +8092,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

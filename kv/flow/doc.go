@@ -1,0 +1,12 @@
+// Package flow bounds queues by time. A Window limits the work that has been started, which nothing
+// can overtake or cancel any more. The rest waits in a queue, and a Shedder decides which of those
+// requests are no longer worth starting. Both are deterministic, and take the time as an argument.
+//
+// Invariants:
+//
+//	FLOW-1 A Window converges to the work that completes within a short time, plus a few times the
+//	       latency without load. So it is small if the bandwidth is low, but not if only the
+//	       latency is high.
+//	FLOW-2 A Shedder sheds every request whose timeout is over. It sheds no other request unless
+//	       that has happened, so a burst that fits its deadlines is served completely.
+package flow

@@ -1,0 +1,18 @@
+// Package health judges whether a node is stalled or slow, and how it compares with its peers. All
+// groups of a node share its disk and its links, so one judgment serves them all, including the
+// idle ones. A Monitor is a deterministic state machine that kv/node feeds with measurements.
+//
+// A node cannot tell by itself whether another one would lead better. While it is slow, it
+// therefore exchanges Probes with its peers. Healthy nodes send none.
+//
+// Invariants:
+//
+//	HEALTH-1 A node is stalled from the moment that a write of its log has taken too long until one
+//	         completes in time, and while its engine makes no progress. It then leads no group that
+//	         has other voters, and does not campaign.
+//	HEALTH-2 A node is slow only after its disk or its links have been slow for several successive
+//	         measurements. It gives up a leadership only if a quorum of the other voters is much
+//	         faster, so nothing moves if all nodes are slow.
+//	HEALTH-3 A node that was stalled or slow keeps reporting that to its peers for a probation, in
+//	         which they offer it no leadership.
+package health

@@ -1,0 +1,132 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+)
+
+const (
+	probeInterval = 250 * time.Millisecond
+	// freshFor is how long the contents of a probe are believed.
+	freshFor = 3 * time.Second
+	// A leader gives way to peers that are fasterBy times as fast, and a peer that is slowerBy times
+	// as slow gets no leadership. The gap keeps leaderships from moving back and forth.
+	fasterBy, slowerBy = 4, 2
+)
+
+// Probe is a message that tells a peer how slow its sender is, and measures the round trip.
+type Probe struct {
+	// Response is set in the answer to a probe.
+	Response bool
+	// Sent is when the probe was sent, by the clock of its sender. The response repeats it.
+	Sent env.Instant
+	// Delay is the time that the sender's disk and links have recently added to a write.
+	Delay time.Duration
+}
+
+// peers is what a Monitor has learned from probes.
+type peers struct {
+	known []peer
+	// roundTrip is the time within which half of the peers respond, or 0 if it is unknown.
+	roundTrip time.Duration
+	// Probes are sent from nextProbe on, and until probeUntil.
+	nextProbe, probeUntil env.Instant
+	// Round trips that began before congestedAt do not count.
+	congestedAt env.Instant
+}
+
+type peer struct {
+	id    env.NodeID
+	heard env.Instant
+	delay time.Duration
+	// roundTrip is 0 until it has been measured.
+	roundTrip time.Duration
+}
+
+func (m *Monitor) probeFor(d time.Duration) { m.probeUntil = max(m.probeUntil, m.now.Add(d)) }
+
+// SuspectLinks makes the node measure its links, because a leader has seen a slow round trip.
+func (m *Monitor) SuspectLinks() { m.probeFor(freshFor) }
+
+// Congested records that the node is limited by its own traffic. That delays its probes, but
+// would delay those of any other leader just as much.
+func (m *Monitor) Congested() { m.congestedAt = m.now }
+
+// ProbeAt returns when NextProbe is due, or env.Never.
+func (m *Monitor) ProbeAt() env.Instant {
+	if m.now >= m.probeUntil && m.roundTrip < SlowRoundTrip {
+		return env.Never
+	}
+	return m.nextProbe
+}
+
+// NextProbe returns the probe to send to all peers.
+func (m *Monitor) NextProbe() Probe {
+	m.nextProbe = m.now.Add(probeInterval)
+	m.measureLinks()
+	return Probe{Sent: m.now, Delay: m.reported}
+}
+
+// Receive handles a peer's probe, and returns the response to send unless the probe is one.
+func (m *Monitor) Receive(now env.Instant, from env.NodeID, probe Probe) Probe {
+	m.now = now
+	p := m.peer(from)
+	if p == nil {
+		m.known = append(m.known, peer{id: from})
+		p = &m.known[len(m.known)-1]
+	}
+	p.heard = now
+	p.delay = probe.Delay
+	switch {
+	case probe.Response:
+		roundTrip := now.Sub(probe.Sent)
+		if probe.Sent > m.congestedAt || roundTrip < p.roundTrip {
+			p.roundTrip = max(roundTrip, 0)
+		}
+	case probe.Delay >= SlowRoundTrip:
+		// The sender needs to know whether the links of this node are any better.
+		m.SuspectLinks()
+	}
+	m.measureLinks()
+	return Probe{Response: true, Sent: probe.Sent, Delay: m.reported}
+}
+
+// measureLinks forgets the silent peers, and computes roundTrip from the others.
+func (m *Monitor) measureLinks() {
+	m.known = slices.DeleteFunc(m.known, func(p peer) bool { return m.now.Sub(p.heard) >= freshFor })
+	var trips []time.Duration
+	for _, p := range m.known {
+		trips = append(trips, p.roundTrip)
+	}
+	slices.Sort(trips)
+	m.roundTrip = 0
+	if len(trips) > 0 {
+		m.roundTrip = trips[(len(trips)-1)/2]
+	}
+}
+
+// peer returns a peer that has sent a probe recently, or nil.
+func (m *Monitor) peer(id env.NodeID) *peer {
+	for i := range m.known {
+		if p := &m.known[i]; p.id == id && m.now.Sub(p.heard) < freshFor {
+			return p
+		}
+	}
+	return nil
+}
+
+// MuchFaster reports whether this node is slow, and a peer is known to be much faster.
+func (m *Monitor) MuchFaster(id env.NodeID) bool {
+	p := m.peer(id)
+	// The shorter of two writes counts, so that an outlier moves nothing.
+	own := min(m.lastWrite, m.previousWrite) + m.roundTrip
+	return m.slow && p != nil && p.delay < own/fasterBy
+}
+
+// MuchSlower reports whether a peer is known to be much slower than this node, or stalled.
+func (m *Monitor) MuchSlower(id env.NodeID) bool {
+	p := m.peer(id)
+	return p != nil && p.delay >= max(SlowWrite/2, slowerBy*m.delay())
+}
