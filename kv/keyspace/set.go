@@ -193,7 +193,14 @@ func (k *space) encodeReply(reply *etcdpb.Reply, err error) ([]byte, error) {
 // keyspaces. It must be called between batches. idle is set if the query asks for changes that have
 // not happened yet. An error is fatal.
 func (s *Set) Query(name, query []byte, now Now) (encoded []byte, idle bool, err error) {
+	return s.QueryFrom(s.engine, name, query, now)
+}
+
+// QueryFrom is Query with another reader of the same records.
+func (s *Set) QueryFrom(reader env.Reader, name, query []byte, now Now) (encoded []byte, idle bool, err error) {
 	k, _, _ := s.find(name)
+	k.engine = reader
+	defer func() { k.engine = s.engine }()
 	var q etcdpb.Query
 	reply := &etcdpb.Reply{Compacted: k.firstWatchable()}
 	switch {

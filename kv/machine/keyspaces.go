@@ -105,16 +105,6 @@ func (p *KeyspacePart) Check() error {
 	return keyspace.CheckName(string(p.Name))
 }
 
-// QueryKeyspace answers a query, as keyspace.Set.Query does. Like Get, it fails after a fatal error
-// and during a restore.
-func (m *Machine) QueryKeyspace(name, query []byte) (reply []byte, idle bool, err error) {
-	if err := m.readable(); err != nil {
-		return nil, false, err
-	}
-	reply, idle, err = m.keyspaces.Query(name, query, m.keyspaces.now())
-	return reply, idle, keyspaceError(err)
-}
-
 // KeyspaceRevisions returns a number that changes whenever the revision of a keyspace does.
 func (m *Machine) KeyspaceRevisions() uint64 { return m.keyspaces.Revisions() }
 

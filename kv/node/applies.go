@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/limit"
 
@@ -22,6 +23,10 @@ type applyLanes struct {
 	jobs      []*replicaJob
 	// busy counts the unfinished batches of each lane.
 	busy []int
+	// progressed is set when a batch has run. movedAt is when stuckFor last found it set, or found an
+	// idle lane.
+	progressed bool
+	movedAt    env.Instant
 }
 
 func newApplyLanes(host env.Executor, groups *groups, lanes int, tuning *Tuning) applyLanes {
@@ -36,6 +41,16 @@ func (a *applyLanes) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
 		return
 	}
 	a.host.Submit(lane, wrapped)
+}
+
+// stuckFor returns how long all lanes have been busy without finishing anything. It is as accurate as
+// the interval between calls.
+func (a *applyLanes) stuckFor(now env.Instant) time.Duration {
+	if a.progressed || slices.Contains(a.busy, 0) {
+		a.progressed = false
+		a.movedAt = now
+	}
+	return now.Sub(a.movedAt)
 }
 
 // gather holds back apply jobs until submit is called.
@@ -93,6 +108,7 @@ func (b *applyBatch) Run() {
 
 // Done implements env.Job.
 func (b *applyBatch) Done() {
+	b.lanes.progressed = true
 	for _, j := range b.jobs[:b.ran] {
 		j.Done()
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/raft"
@@ -12,7 +13,8 @@ import (
 // groupCommit collects the records that must become durable while the log writes the previous
 // batch (NODE-1). It is also the job that writes a batch.
 type groupCommit struct {
-	host     env.Executor
+	host     env.Host
+	health   *health.Monitor
 	log      *wal.Log
 	run      *runState
 	groups   *groups
@@ -25,14 +27,14 @@ type groupCommit struct {
 	err                 error
 }
 
-func newGroupCommit(tuning *Tuning, deps *Deps, run *runState, groups *groups) groupCommit {
+func newGroupCommit(tuning *Tuning, deps *Deps, run *runState, groups *groups, monitor *health.Monitor) groupCommit {
 	newBatch := func() commitBatch {
 		b := wal.NewBatch()
 		b.SectionBytes, b.Observer = tuning.LogSectionBytes, tuning.Observer
 		return commitBatch{wal: b}
 	}
 	return groupCommit{
-		host: deps.Host, log: deps.Log, run: run, groups: groups, observer: deps.Observer,
+		host: deps.Host, health: monitor, log: deps.Log, run: run, groups: groups, observer: deps.Observer,
 		gathering: newBatch(), inFlight: newBatch(),
 	}
 }
@@ -112,18 +114,30 @@ func (c *groupCommit) Persist(r *replica.Replica, p raft.Persist) {
 	b.waiters = append(b.waiters, waiter{replica: r, seq: p.Seq})
 }
 
+// probe makes an idle log write a batch in this turn, even an empty one, to measure the disk.
+func (c *groupCommit) probe() {
+	if len(c.gathering.waiters) == 0 {
+		c.onDurable(func() {})
+	}
+}
+
 // start begins to write the next batch if the log is idle.
-func (c *groupCommit) start() {
+func (c *groupCommit) start(now env.Instant) {
 	if c.writing || len(c.gathering.waiters) == 0 {
 		return
 	}
 	c.writing = true
+	c.health.WriteBegan(now)
 	c.gathering, c.inFlight = c.inFlight, c.gathering
 	c.host.Submit(env.LaneWAL, c)
 }
 
 // Run implements env.Job.
 func (c *groupCommit) Run() {
+	if len(c.inFlight.records) == 0 {
+		c.err = c.log.Probe()
+		return
+	}
 	c.inFlight.encode()
 	c.err = c.log.Commit(c.inFlight.wal)
 }
@@ -132,6 +146,7 @@ func (c *groupCommit) Run() {
 // acknowledges anything earlier.
 func (c *groupCommit) Done() {
 	c.writing = false
+	c.health.WriteEnded(c.host.Now())
 	if c.err != nil {
 		c.run.Fail(fmt.Errorf("writing the log: %w; the node stops serving, since it must not acknowledge what is not "+
 			"durable: check the disk, then restart the node", c.err))
@@ -151,6 +166,7 @@ func (c *groupCommit) Done() {
 	c.inFlight.reset()
 	if !c.run.stopped && c.log.Prunable() {
 		c.writing = true
+		c.health.WriteBegan(c.host.Now())
 		c.host.Submit(env.LaneWAL, (*prune)(c))
 	}
 }
@@ -177,6 +193,7 @@ func (p *prune) Run() { p.err = p.log.Prune() }
 // Done implements env.Job.
 func (p *prune) Done() {
 	p.writing = false
+	p.health.WriteEnded(p.host.Now())
 	if p.err != nil {
 		p.run.Fail(fmt.Errorf("deleting log segments: %w; the node stops serving", p.err))
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/node/front"
@@ -29,6 +30,7 @@ func (n *Node) listComponents() []component {
 	type kinds = []envelope.Kind
 	c, txns := n.control, n.front.Transactions
 	return []component{
+		{kinds: kinds{envelope.KindProbe}, receive: n.health.receive, beforeGroups: n.health.turn},
 		{kinds: kinds{envelope.KindRejoin}, receive: c.Rejoiner.Receive, beforeGroups: c.Rejoiner.Turn},
 		{beforeGroups: c.Operator.Turn, stop: c.Operator.Stop},
 		{kinds: kinds{envelope.KindAlive}, receive: n.liveness.receive, beforeGroups: n.liveness.turn},
@@ -54,7 +56,8 @@ func (n *Node) assemble(deps Deps) (err error) {
 	cfg, host, run, groups := &n.cfg, deps.Host, &n.run, &n.groups
 	n.run = runState{id: cfg.ID, stop: n.Stop}
 	n.groups = newGroups(cfg.onlyGroup())
-	n.commit = newGroupCommit(&cfg.Tuning, &deps, run, groups)
+	monitor := health.New(stallTimeouts * cfg.ElectionTimeout)
+	n.commit = newGroupCommit(&cfg.Tuning, &deps, run, groups, monitor)
 	n.applies = newApplyLanes(host, groups, cfg.ApplyLanes, &cfg.Tuning)
 	n.flush = newSharedFlush(cfg, &deps, groups)
 	n.liveness = newLiveness(cfg, &deps, groups)
@@ -70,7 +73,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 	n.sender = sender{tuning: &cfg.Tuning, host: host, run: run, isRemoved: dir.IsRemoved}
 	n.life = lifecycle{
 		cfg: cfg, deps: deps, run: run, groups: groups, commit: &n.commit, isUnknown: dir.IsUnknown,
-		services: &replicaServices{&n.sender, &n.commit, &n.applies, run, dir},
+		services: &replicaServices{&n.sender, &n.commit, &n.applies, run, dir, monitor},
 		onOpen: func(r *replica.Replica) {
 			n.control.Levels.RaiseGroup(r)
 			dir.ConfigChanged(r)
@@ -88,6 +91,10 @@ func (n *Node) assemble(deps Deps) (err error) {
 		ID: cfg.ID, OnlyGroup: cfg.onlyGroup(), Limits: cfg.Limits, Large: cfg.Large, Seed: deps.Seed,
 		Requests: cfg.Tuning.Requests, Txn: cfg.Tuning.Txn,
 	}, frontDeps)
+	n.health = healthCheck{
+		id: cfg.ID, monitor: monitor, host: host, groups: groups, commit: &n.commit, applies: &n.applies,
+		isRemoved: dir.IsRemoved, congested: n.front.Congested,
+	}
 
 	n.components = n.listComponents()
 	for _, c := range n.components {
@@ -113,8 +120,12 @@ type replicaServices struct {
 	*groupCommit
 	*applyLanes
 	*runState
-	dir *control.Directory
+	dir     *control.Directory
+	monitor *health.Monitor
 }
+
+// Health implements replica.Node.
+func (s *replicaServices) Health() *health.Monitor { return s.monitor }
 
 // ConfigChanged implements replica.Node.
 func (s *replicaServices) ConfigChanged(r *replica.Replica) { s.dir.ConfigChanged(r) }

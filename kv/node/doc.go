@@ -84,5 +84,10 @@
 //	NODE-31 A node reports that it is cut off after a few election timeouts in which it has heard
 //	        neither from the metadata group nor from the leaders of many of its replicas. Time in
 //	        which the node did not run is not counted, and the report affects no group.
-//	NODE-35 The writes that a node has started are bounded, and lease renewals overtake all others.
+//	NODE-35 A node starts only as many writes and reads as it completes in a short time (FLOW-1).
+//	        Lease renewals overtake the others.
+//	NODE-36 A request that has waited for its turn is not started after its timeout (FLOW-2).
+//	NODE-37 A leader does not propose a copy of a write that has no response yet.
+//	NODE-38 All groups of a node act on one judgment of its health, even if they are idle.
+//	NODE-39 Lists and long queries of keyspaces read an engine snapshot, off the apply lanes.
 package node

@@ -37,6 +37,9 @@ type group struct {
 	// countedBytes is how many of the replica's applied bytes sharedFlush has counted.
 	countedBytes int
 
+	// term is the replica's term after its last turn.
+	term uint64
+
 	// confirming is the round that the replica's reads wait for. It belongs to leaderChecks.
 	confirming readRound
 

@@ -90,7 +90,7 @@ func TestLargeWritesPause(t *testing.T) {
 	}
 }
 
-// Goal: a repeated large write replaces the attempt that still waits.
+// Goal: a repeated large write joins the attempt that still waits (NODE-37).
 func TestRepeatedLargeWriteWaitsOnce(t *testing.T) {
 	r := paced(t, 0)
 	open := r.call(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
@@ -105,11 +105,12 @@ func TestRepeatedLargeWriteWaitsOnce(t *testing.T) {
 		return r.call(req)
 	}
 	first, second := again(), again()
-	require.Equal(t, kvpb.Code_OVERLOADED, first.code())
 	r.settle()
 	r.acceptAll()
 	require.Equal(t, kvpb.Code_OK, second.code())
-	require.False(t, second.responses[0].Duplicate)
+	require.False(t, first.responses[0].Duplicate)
+	require.True(t, second.responses[0].Duplicate)
+	require.Equal(t, r.n.Replica(0).Raft().LastIndex(), second.responses[0].Index)
 }
 
 // Goal: waiting writes are rejected when the node stops or loses its leadership. Method: one

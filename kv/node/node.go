@@ -24,6 +24,7 @@ type Node struct {
 	flush    sharedFlush
 	liveness liveness
 	checks   leaderChecks
+	health   healthCheck
 	control  *control.Plane
 	front    *front.Front
 
@@ -36,6 +37,8 @@ type Node struct {
 	armed env.Instant
 	// dropped counts the payloads that were dropped (NODE-4).
 	dropped uint64
+	// elections is described at Counters.
+	elections uint64
 }
 
 var _ env.Program = (*Node)(nil)
@@ -113,7 +116,7 @@ func (n *Node) Turn() {
 		deadline = min(deadline, turn(now))
 	}
 	n.flush.start()
-	n.commit.start()
+	n.commit.start(now)
 	// If the deadline has moved later, the Tick that is already armed takes care of it. Messages
 	// from a leader only move deadlines later, so they never reset the timer.
 	if deadline < n.armed {
@@ -129,6 +132,9 @@ func (n *Node) turnGroups(now env.Instant) {
 		if r := g.replica; r != nil {
 			n.control.Directory.RecordAddresses(now, r)
 			r.Turn(now)
+			if r.Raft().Term() != g.term {
+				n.countElection(g)
+			}
 			n.front.Transactions.AfterReplicaTurn(r)
 			n.life.continueDestroy(g)
 		}

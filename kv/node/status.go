@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
@@ -13,7 +14,7 @@ import (
 func (n *Node) Status() *kvpb.NodeStatus {
 	s := &kvpb.NodeStatus{
 		Node: uint64(n.cfg.ID), Cluster: n.cfg.Cluster, ClusterName: n.cfg.ClusterName, Version: n.cfg.Version,
-		UptimeMs: uint64(n.host.Now().Sub(n.started) / time.Millisecond), Store: n.store,
+		UptimeMs: uint64(n.host.Now().Sub(n.started) / time.Millisecond), Store: n.store, Problems: n.Problems(),
 	}
 	if n.run.failure != nil {
 		s.Failure = n.run.failure.Error()
@@ -29,6 +30,29 @@ func (n *Node) Status() *kvpb.NodeStatus {
 		s.Groups = append(s.Groups, groupStatus(r))
 	}
 	return s
+}
+
+// Problems returns the reasons why the node is stalled, slow or overloaded, in that order.
+func (n *Node) Problems() []*kvpb.NodeProblem {
+	return append(n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems()...)
+}
+
+// Counters count events since the node started.
+type Counters struct {
+	front.Counters
+	// Elections counts the new terms that the node's replicas have entered.
+	Elections uint64
+}
+
+// Counters returns the counters of the node.
+func (n *Node) Counters() Counters { return Counters{n.front.Counters(), n.elections} }
+
+// countElection records that a group's replica has another term than in its last turn.
+func (n *Node) countElection(g *group) {
+	if g.term != 0 { // The first term after a start is not new.
+		n.elections++
+	}
+	g.term = g.replica.Raft().Term()
 }
 
 func groupStatus(r *replica.Replica) *kvpb.GroupStatus {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -20,6 +21,7 @@ type core struct {
 	id              raft.ReplicaID
 	electionTimeout time.Duration
 	limits          Limits
+	health          *health.Monitor
 }
 
 // advance moves the time forward. An earlier time is ignored.

@@ -41,7 +41,8 @@
 //	REP-8  The commands of all pending writes total at most twice Raft.MaxUncommittedBytes, unless
 //	       there is only one write. So neither a hanging state machine nor a flood of writes can
 //	       exhaust the memory.
-//	REP-9  A replica whose state machine hangs steps down as leader, and does not campaign.
+//	REP-9  A replica whose state machine hangs, or whose node is stalled, steps down as leader, and
+//	       does not campaign.
 //	REP-10 The log is compacted only up to an index that the engine holds durably (mutants SNAP-11,
 //	       SNAP-19). It holds at most about two to three times CompactBytes of applied entries,
 //	       unless REP-11 requires more.

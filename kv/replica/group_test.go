@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -207,6 +208,8 @@ func (h *testNode) SendChunk(c *transfer.Chunk) {
 }
 
 // SendAck implements Node.
+func (h *testNode) Health() *health.Monitor { return health.New(time.Hour) }
+
 func (h *testNode) SendAck(a *transfer.Ack) {
 	if h.g.isolated[h.id] || h.g.isolated[a.To] {
 		return

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/transfer"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -23,6 +24,8 @@ type Node interface {
 	// Submit runs a job of the replica off the event loop. The replica gets a turn after the job's
 	// Done.
 	Submit(r *Replica, lane env.Lane, job env.Job)
+	// Health returns the judgment of the node and its peers.
+	Health() *health.Monitor
 	// Fail stops the node, because it can no longer keep its guarantees.
 	Fail(err error)
 }

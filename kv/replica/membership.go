@@ -3,10 +3,10 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -256,7 +256,7 @@ func (ms *Membership) TransferLeadership(now env.Instant, node env.NodeID) error
 	if !ms.runningLeader() {
 		return raft.ErrNotLeader // before any other check, as its configuration may be outdated
 	}
-	to := raft.ReplicaID(0)
+	to := ms.anySuccessor()
 	if node != 0 {
 		config := ms.raft.Configuration()
 		m, ok := config.OnNode(uint64(node))
@@ -268,17 +268,16 @@ func (ms *Membership) TransferLeadership(now env.Instant, node env.NodeID) error
 	return ms.raft.Transfer(time.Duration(now), to)
 }
 
-// offerTimeouts is the number of election timeouts between two offers of the leadership to a
-// preferred voter.
-const offerTimeouts = 20
-
 // turn does what a leader does without being asked: it promotes a learner that has caught up and is
-// meant to be a voter, or transfers the leadership to a voter with a higher priority.
+// meant to be a voter, or transfers the leadership to a better voter.
 func (ms *Membership) turn(now env.Instant) {
 	if ms.raft.Role() != raft.Leader || now < ms.checkAt {
 		return
 	}
 	ms.checkAt = now.Add(ms.electionTimeout / 2)
+	if !ms.raft.Quiescent() && ms.raft.RoundTrip() >= health.SlowRoundTrip {
+		ms.health.SuspectLinks()
+	}
 	config := ms.raft.Configuration()
 	if config.Joint() || ms.raft.ConfigIndex() > ms.raft.Commit() || ms.raft.Transferring() != 0 {
 		return
@@ -294,34 +293,4 @@ func (ms *Membership) turn(now env.Instant) {
 		}
 	}
 	ms.offerLeadership(now, &config)
-}
-
-// offerLeadership transfers the leadership to an up-to-date voter with a higher priority.
-func (ms *Membership) offerLeadership(now env.Instant, config *confchange.Config) {
-	own, ok := config.Member(uint64(ms.id))
-	preferred := func(m confchange.Member) bool { return m.Voter && m.Priority > own.Priority }
-	if !ok || now < ms.offerAt || !slices.ContainsFunc(config.Members, preferred) {
-		return
-	}
-	best, highest := raft.ReplicaID(0), own.Priority
-	for _, p := range ms.raft.Status().Peers {
-		m, ok := config.Member(uint64(p.ID))
-		if ok && m.Voter && m.Priority > highest && p.SinceHeard < ms.electionTimeout && p.Match >= ms.raft.Commit() {
-			best, highest = p.ID, m.Priority
-		}
-	}
-	if best == 0 {
-		return
-	}
-	ms.offerAt = now.Add(offerTimeouts * ms.electionTimeout)
-	_ = ms.raft.Transfer(time.Duration(now), best) // if it is rejected, it is retried at offerAt
-}
-
-// HandOver transfers the leadership to the best other voter, if this replica is the leader. It
-// reports whether a transfer is in progress.
-func (ms *Membership) HandOver(now env.Instant) bool {
-	if !ms.runningLeader() {
-		return false
-	}
-	return ms.raft.Transferring() != 0 || ms.raft.Transfer(time.Duration(now), 0) == nil
 }

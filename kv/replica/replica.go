@@ -102,6 +102,7 @@ func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, 
 		core: core{raft: rf, now: now, group: cfg.Raft.Group, id: cfg.Raft.ID, electionTimeout: cfg.Raft.ElectionTimeout, limits: cfg.Limits},
 		cfg:  cfg, node: node, log: log, machine: m, machineState: stateOf(m),
 	}
+	r.health = node.Health()
 	r.job.replica = r
 	r.connectParts(restored.Tail)
 	if err := r.receiver.adoptLeftover(m); err != nil {
@@ -203,6 +204,7 @@ func (r *Replica) Deadline() env.Instant {
 func (r *Replica) Tick(now env.Instant) {
 	r.advance(now)
 	if !r.stopped {
+		r.raft.SetWriteLatency(r.health.WriteLatency(now))
 		r.raft.Tick(time.Duration(now))
 	}
 }
@@ -282,7 +284,8 @@ func (r *Replica) Turn(now env.Instant) {
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
-	r.raft.SetUnfit(r.machineHangs(now))
+	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now))
+	r.raft.SetWriteLatency(r.health.WriteLatency(now))
 }
 
 // Stop ends the replica. Pending requests end with their true outcome, and later requests are

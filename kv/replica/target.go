@@ -200,18 +200,18 @@ func (p *targetPlan) removesLeader(ms *Membership) bool {
 	return false
 }
 
-// leaderSettled reports whether the preferred leader is the leader, or is inactive and so cannot
-// be.
+// leaderSettled reports whether the preferred leader is the leader, or cannot be because it is
+// inactive or slow.
 func (p *targetPlan) leaderSettled(ms *Membership) bool {
 	id := raft.ReplicaID(p.kept[0].ID)
-	return id == ms.id || !ms.isActive(id)
+	return id == ms.id || !ms.isActive(id) || ms.muchSlower(p.kept[0])
 }
 
 // handOver transfers the leadership to a voter that stays, so that the group is not left without a
 // leader. It reports whether a transfer has begun.
 func (p *targetPlan) handOver(ms *Membership) bool {
 	for _, m := range p.kept {
-		if m.Voter && ms.isActive(raft.ReplicaID(m.ID)) && ms.raft.Transfer(time.Duration(ms.now), raft.ReplicaID(m.ID)) == nil {
+		if m.Voter && !ms.muchSlower(m) && ms.isActive(raft.ReplicaID(m.ID)) && ms.raft.Transfer(time.Duration(ms.now), raft.ReplicaID(m.ID)) == nil {
 			return true
 		}
 	}

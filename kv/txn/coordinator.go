@@ -33,7 +33,7 @@ const (
 	deciding
 	// backingOff means that the transaction holds no locks, and waits for its next attempt.
 	backingOff
-	// ended means that the waiting clients have been notified.
+	// ended means that the client has been notified.
 	ended
 )
 
@@ -55,7 +55,7 @@ type coordination struct {
 	retries, sends int
 	// deadline is the time to give up. next is the time to resend requests or to start an attempt.
 	deadline, next env.Instant
-	waiters        []replica.Writer
+	waiter         replica.Writer
 	usage          readUsage
 	turnTaking
 }
@@ -70,7 +70,7 @@ type vote struct {
 
 // Begin starts to coordinate a transaction whose coordinator partition this node leads. w receives
 // the result as for an ordinary write, with the results of the operations in the order of the
-// parts.
+// parts. A transaction that is already running is rejected, so the caller should join retries.
 func (m *Manager) Begin(t Txn, w replica.Writer) {
 	node := m.outbox.node
 	id := machine.TxnID{Coordinator: t.Parts[0].Group, Session: t.Session, Seq: t.Seq}
@@ -79,19 +79,15 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 	case term == 0:
 		w.WriteDropped(replica.NotLeader)
 		return
-	case c != nil && c.term == term && len(c.waiters) < m.limits.Waiters: // the client has retried
-		c.waiters = append(c.waiters, w)
-		return
 	case c != nil || len(m.running) >= m.limits.Running:
 		m.limits.Observer.If(limit.TxnRunning, c == nil)
-		m.limits.Observer.If(limit.TxnWaiters, c != nil && c.term == term)
 		w.WriteDropped(replica.Overloaded)
 		return
 	}
 	now := node.Now()
 	c := &coordination{
 		manager: m, Txn: t, id: id, term: term, phase: checking, votes: make([]vote, len(t.Parts)-1),
-		deadline: now.Add(m.limits.Timeout), next: now.Add(m.limits.Timeout), waiters: []replica.Writer{w},
+		deadline: now.Add(m.limits.Timeout), next: now.Add(m.limits.Timeout), waiter: w,
 	}
 	m.running[id] = c
 	m.order = append(m.order, c)
@@ -241,7 +237,7 @@ func (c *coordination) decide(status machine.Status, rejected *vote) {
 // result of that entry.
 type decision coordination
 
-// Written implements replica.Writer. It begins phase two and responds to the clients, unless a key
+// Written implements replica.Writer. It begins phase two and responds to the client, unless a key
 // lock in the coordinator partition has blocked the decision, which needs another attempt.
 func (d *decision) Written(res *machine.Result) {
 	c := (*coordination)(d)
@@ -260,12 +256,12 @@ func (d *decision) Written(res *machine.Result) {
 	default:
 		c.sendAborts()
 	}
-	if res.Status != machine.StatusWindowFull {
+	if res.Status == machine.StatusWindowFull {
+		c.keepClientReservation()
+	} else {
 		delete(c.manager.memory.heavy, c.id)
 	}
-	for _, w := range c.end() {
-		w.Written(res)
-	}
+	c.end().Written(res)
 }
 
 // WriteDropped implements replica.Writer.
@@ -316,9 +312,7 @@ func (c *coordination) giveUp(why replica.Drop) {
 	if why != replica.Unknown {
 		c.sendAborts()
 	}
-	for _, w := range c.end() {
-		w.WriteDropped(why)
-	}
+	c.end().WriteDropped(why)
 }
 
 // releaseResults frees the values that the participants have read.
@@ -337,14 +331,14 @@ func (c *coordination) endAttempt() {
 	c.manager.memory.leave(&c.usage)
 }
 
-// end removes the coordination, and returns the client requests that must be notified.
-func (c *coordination) end() []replica.Writer {
+// end removes the coordination, and returns the client's request, which must be notified.
+func (c *coordination) end() replica.Writer {
 	c.phase = ended
 	c.endAttempt()
 	delete(c.manager.running, c.id)
-	waiters := c.waiters
-	c.waiters = nil
-	return waiters
+	waiter := c.waiter
+	c.waiter = nil
+	return waiter
 }
 
 // turnRunning handles the timeouts of the running transactions.

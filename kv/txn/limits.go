@@ -15,7 +15,8 @@ import (
 type Limits struct {
 	// Running bounds the transactions that a node coordinates at a time.
 	Running int
-	// Waiters bounds the client requests that wait for the same transaction.
+	// Waiters bounds the retries that wait for the same transaction or write. Package front
+	// enforces it.
 	Waiters int
 	// ReadBytes bounds the values that one transaction reads in its participants. It must not
 	// exceed machine.Limits.MaxTxnRead.
@@ -59,8 +60,8 @@ func DefaultLimits() Limits {
 // Usage is what the coordinators of a node hold.
 type Usage struct {
 	Running, Admitted int
-	// MostWaiters and MostReadBytes are the maxima over the transactions.
-	MostWaiters, MostReadBytes int
+	// MostReadBytes is the maximum over the transactions.
+	MostReadBytes int
 }
 
 // Usage measures what the manager holds. It is meant for tests. The error reports a running total
@@ -78,7 +79,8 @@ func (m *Manager) Usage() (u Usage, err error) {
 		if c.usage.admitted {
 			u.Admitted++
 		}
-		u.Running, u.MostWaiters, u.MostReadBytes = u.Running+1, max(u.MostWaiters, len(c.waiters)), max(u.MostReadBytes, read)
+		u.Running++
+		u.MostReadBytes = max(u.MostReadBytes, read)
 	}
 	if held != m.memory.held || u.Admitted != m.memory.admitted {
 		err = fmt.Errorf("the coordinators count %d bytes in votes and %d admitted transactions, but hold %d and %d",

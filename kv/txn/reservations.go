@@ -144,6 +144,14 @@ func (c *coordination) reserved() {
 	c.backOff()
 }
 
+// keepClientReservation lets a client's reservation outlast the coordination, because the client
+// will send the same commit again.
+func (c *coordination) keepClientReservation() {
+	if !c.ownTicket {
+		c.Ticket.ID = 0
+	}
+}
+
 // leaveTurn lets others use the keys of an attempt that has ended. A client's reservation is kept
 // for the next attempt, because the client's reads depend on it.
 func (c *coordination) leaveTurn() {

@@ -96,6 +96,23 @@ func (l *Log) Commit(b *Batch) error {
 	return nil
 }
 
+// Probe takes as long as a small Commit, but changes nothing: it writes some of the zeros after the
+// last frame again, and syncs them. Like Commit, it stops the log if it fails.
+func (l *Log) Probe() error {
+	if err := l.failure(); err != nil {
+		return err
+	}
+	s := l.active
+	var zeros [frameAlign]byte
+	if err := writeAt(s.file, zeros[:min(frameAlign, max(s.zeroed-s.end, 0))], s.end); err != nil {
+		return l.fail(failed("write", s.path, s.end, err))
+	}
+	if err := s.file.SyncData(); err != nil {
+		return l.fail(failed("sync", s.path, s.end, err))
+	}
+	return nil
+}
+
 // failure returns the error that stopped the log, or nil.
 func (l *Log) failure() error {
 	l.mu.Lock()

@@ -13,7 +13,8 @@ import (
 const (
 	// MaxTransfers limits the pending leadership transfers of operators (NODE-8).
 	MaxTransfers = 64
-	// TransferTimeouts is the number of election timeouts that a leadership transfer may take.
+	// TransferTimeouts is the number of election timeouts that a leadership transfer may take. They
+	// are longer on slow machines (raft.Raft.ResponseTimeout).
 	TransferTimeouts = 4
 )
 
@@ -46,7 +47,7 @@ func (o *Operator) TransferLeader(req *kvpb.TransferLeaderRequest, reply func(*k
 	resp := &kvpb.TransferLeaderResponse{LeaderNode: r.Raft().Leader().Node()}
 	switch err := o.replicas.Use(r).Membership().TransferLeadership(now, env.NodeID(req.ToNode)); {
 	case err == nil:
-		deadline := now.Add(TransferTimeouts * o.cfg.ElectionTimeout)
+		deadline := now.Add(TransferTimeouts * r.Raft().ResponseTimeout())
 		o.transfers = append(o.transfers, pendingTransfer{replica: r, to: env.NodeID(req.ToNode), reply: reply, deadline: deadline})
 		return
 	case errors.Is(err, raft.ErrNotLeader):
@@ -104,14 +105,16 @@ type pendingHandOver struct {
 func (o *Operator) HandOver(done func()) {
 	now := o.host.Now()
 	waiting := false
+	timeout := o.cfg.ElectionTimeout
 	for r := range o.replicas.All() {
 		waiting = o.replicas.Use(r).Membership().HandOver(now) || waiting
+		timeout = max(timeout, r.Raft().ResponseTimeout())
 	}
 	if o.run.Stopped() || !waiting {
 		done()
 		return
 	}
-	o.handOvers = append(o.handOvers, pendingHandOver{done: done, deadline: now.Add(TransferTimeouts * o.cfg.ElectionTimeout)})
+	o.handOvers = append(o.handOvers, pendingHandOver{done: done, deadline: now.Add(TransferTimeouts * timeout)})
 }
 
 // finishHandOvers calls done for the hand-overs that have completed or timed out. It returns the

@@ -3,8 +3,10 @@ package envelope
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/transfer"
 	"github.com/holdfastdb/holdfast/raft"
@@ -47,6 +49,8 @@ const (
 	KindLeaderCheck Kind = 11
 	// KindLeaderCheckResponse repeats the LeaderChecks that the sender confirms.
 	KindLeaderCheckResponse Kind = 12
+	// KindProbe carries a health.Probe. Older versions drop it.
+	KindProbe Kind = 13
 )
 
 // Limits of the lists and strings in a message.
@@ -167,6 +171,15 @@ func AppendReadiness(dst []byte, r Readiness) []byte {
 	return appendNumbers(dst, KindReadiness, r.Store, r.Supported, r.Accepted, r.Lowest)
 }
 
+// AppendProbe appends a payload of KindProbe.
+func AppendProbe(dst []byte, p health.Probe) []byte {
+	var response uint64
+	if p.Response {
+		response = 1
+	}
+	return appendNumbers(dst, KindProbe, response, uint64(p.Sent), uint64(p.Delay))
+}
+
 // Message is a decoded payload. Kind determines which of the other fields is set. The struct is
 // large, so the two most frequent kinds, KindRaft and KindAlive, have decoders of their own.
 type Message struct {
@@ -179,6 +192,7 @@ type Message struct {
 	Txn       []byte
 	Checks    []LeaderCheck
 	Readiness Readiness
+	Probe     health.Probe
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
 	Chunk transfer.Chunk
 	Ack   transfer.Ack
@@ -225,6 +239,8 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Readiness = Readiness{Store: r.Number(), Supported: r.Number(), Accepted: r.Number(), Lowest: r.Number()}
 	case KindLeaderCheck, KindLeaderCheckResponse:
 		m.Checks = decodeLeaderChecks(&r)
+	case KindProbe:
+		m.Probe = health.Probe{Response: r.Upto(1) == 1, Sent: env.Instant(r.Number()), Delay: time.Duration(r.Number())}
 	case KindTxn:
 		m.Txn = r.Rest()
 		return m, nil

@@ -1,6 +1,8 @@
 package front
 
 import (
+	"math"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -81,17 +83,22 @@ type backend struct {
 	cfg Config
 	Deps
 	reservations *reservations
+	retries      *retries
 }
 
 // Front serves the requests of clients.
 type Front struct {
 	backend
-	large         largeWrites
-	writes, txns  backlog
-	snapshots     snapshots
-	ranges        rangeReads
-	watches       watches
-	keyspaceWaits keyspaceWaits
+	large               largeWrites
+	writes, txns        backlog
+	reads, staleReads   backlog
+	writeLoad, readLoad load
+	snapshots           snapshots
+	ranges              rangeReads
+	watches             watches
+	keyspaceWaits       keyspaceWaits
+	// callsRejectedUntil is until when NoteRejectedCalls makes the node report an overload.
+	callsRejectedUntil env.Instant
 	// Transactions is a component of the node in its own right, since it exchanges messages with
 	// other nodes.
 	Transactions *Transactions
@@ -101,8 +108,14 @@ type Front struct {
 func New(cfg Config, deps Deps) *Front {
 	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
 	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
-	f.writes, f.txns = newBacklog(&f.backend), newBacklog(&f.backend)
-	f.ranges.init(&f.backend)
+	f.large.load = &f.writeLoad
+	f.retries = &retries{pending: map[uint64]*request{}}
+	f.writes = newBacklog(&f.backend, &f.writeLoad, cfg.Large.Alone)
+	f.txns = newBacklog(&f.backend, &f.writeLoad, cfg.Large.Alone)
+	// The replicas bound the number of their reads.
+	f.reads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)
+	f.staleReads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)
+	f.ranges.init(&f.backend, &f.readLoad)
 	f.reservations = newReservations(&f.backend)
 	f.Transactions = newTransactions(&f.backend)
 	return f
@@ -133,17 +146,23 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 		q.rejectInvalid(err)
 		return
 	}
+	if req.Seq != 0 && req.Session != 0 && len(req.Ops) > 0 && kind.command != nil && f.retries.join(q) {
+		return
+	}
 	kind.handle(f, q)
 }
 
-// BeforeGroups grants reservations, proposes the delayed and large writes whose turn has come,
+// BeforeGroups grants reservations, starts the requests whose turn has come,
 // begins the cuts of range reads, and repeats the reads of keyspaces that have changed. It always
 // returns env.Never, because the next deadline depends on what the groups do in this turn.
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 	f.reservations.Turn(now)
 	f.large.admit(now)
-	f.writes.turn()
-	f.txns.turn()
+	if f.waiting() > 0 {
+		for _, b := range f.backlogs() {
+			b.turn(now)
+		}
+	}
 	f.ranges.beginCuts()
 	if len(f.keyspaceWaits.reads) > 0 {
 		f.keyspaceWaits.retry(now)
@@ -155,21 +174,33 @@ func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 // another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
 	due := min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
-	switch {
-	case f.writes.due() || f.txns.due():
-		return now
-	case len(f.keyspaceWaits.reads) > 0:
+	if f.waiting() > 0 || f.writes.newest != nil || f.txns.newest != nil || f.reads.newest != nil || f.staleReads.newest != nil {
+		for _, b := range f.backlogs() {
+			due = min(due, b.endTurn(now))
+		}
+	}
+	if len(f.keyspaceWaits.reads) > 0 {
 		return min(due, f.keyspaceWaits.due(now))
 	}
 	return due
+}
+
+func (f *Front) backlogs() [4]*backlog {
+	return [...]*backlog{&f.writes, &f.txns, &f.reads, &f.staleReads}
+}
+
+// waiting returns the cost of the requests in all backlogs.
+func (f *Front) waiting() int {
+	return f.writes.waiting + f.txns.waiting + f.reads.waiting + f.staleReads.waiting
 }
 
 // Stop rejects the requests that have not reached a replica, and releases all cluster snapshots.
 func (f *Front) Stop() {
 	f.reservations.Stop()
 	f.large.stop()
-	f.writes.stop()
-	f.txns.stop()
+	for _, b := range f.backlogs() {
+		b.stop()
+	}
 	f.snapshots.stop()
 	f.ranges.stop()
 	f.keyspaceWaits.stop()
@@ -187,6 +218,8 @@ type Usage struct {
 	LargeBytes int
 	// Transactions counts the transactions that the node coordinates.
 	Transactions int
+	// MostRetries is the highest number of retries that wait for one write.
+	MostRetries  int
 	Reservations reserve.Usage
 }
 
@@ -196,6 +229,6 @@ func (f *Front) Usage() Usage {
 		Watches: f.watches.count, SnapshotViews: len(f.snapshots.views),
 		RangeReads: f.ranges.pending, KeptCuts: len(f.ranges.pager.kept),
 		LargeBytes: f.large.waitingBytes + f.large.admittedBytes + f.writes.waiting + f.txns.waiting, Transactions: f.Transactions.manager.Running(),
-		Reservations: f.reservations.Usage(),
+		MostRetries: f.retries.most(), Reservations: f.reservations.Usage(),
 	}
 }

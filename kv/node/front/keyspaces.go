@@ -3,6 +3,7 @@ package front
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -20,6 +21,11 @@ const (
 	// maxKeyspaceWaits bounds those that wait on a node. Each node that has watchers sends one for
 	// each keyspace.
 	maxKeyspaceWaits = 4096
+	// A query that examines more than this share of Limits.PagePairs is a long one.
+	shortQueryShare = 8
+	// examinedBytes is what a record that a query has examined counts for in the limit of an apply
+	// job.
+	examinedBytes = 1 << 10
 )
 
 var keyspaceRequirement = requirement{feature.LevelKeyspaces, "etcd's API"}
@@ -62,7 +68,15 @@ func renewsKeyspaceLeases(req *kvpb.Request) bool {
 }
 
 // readKeyspace handles KEYSPACE_READ.
-func (f *Front) readKeyspace(q *request) { f.LeaderRead(q.replica, &keyspaceRead{request: q}) }
+func (f *Front) readKeyspace(q *request) {
+	read := &keyspaceRead{request: q, ranges: &f.ranges}
+	q.startTimeout()
+	if f.reads.admitRead(q) {
+		f.LeaderRead(q.replica, read)
+	} else {
+		f.reads.delay(q, func() { f.LeaderRead(q.replica, read) })
+	}
+}
 
 // awaitKeyspace handles KEYSPACE_WAIT. Applied changes are committed, so they are returned without
 // a leadership check. Only the response that there are none needs one, which keeps a deposed leader
@@ -79,14 +93,18 @@ func (f *Front) awaitKeyspace(q *request) {
 // keyspaceRead answers a query.
 type keyspaceRead struct {
 	*request
+	// ranges runs the query if it turns out to be long. It is nil for the changes that feed
+	// watches, which must not wait behind lists, and whose pages are bounded.
+	ranges *rangeReads
 	// waits is set as long as the read may wait for changes, which is at most until until.
 	waits *keyspaceWaits
 	until env.Instant
 
 	// These fields belong to the apply job until ReadDone. seen is the machine's count of revisions.
-	answer []byte
-	idle   bool
+	answer machine.KeyspaceAnswer
 	seen   uint64
+	// index is the applied index that the answer is for.
+	index uint64
 }
 
 // Read implements replica.Reader. It runs off the event loop.
@@ -97,22 +115,72 @@ func (r *keyspaceRead) Read(m *machine.Machine) (size int) {
 		return 0
 	}
 	part := keyspacePartOf(r.req)
-	r.answer, r.idle, r.err = m.QueryKeyspace(part.Name, part.Request)
-	return len(r.answer)
+	maxRecords := math.MaxInt
+	if r.ranges != nil {
+		maxRecords = r.cfg.Requests.PagePairs / shortQueryShare
+	}
+	r.answer, r.err = m.QueryKeyspace(part.Name, part.Request, maxRecords)
+	return max(len(r.answer.Reply), examinedBytes*r.answer.Examined)
 }
 
 // ReadDone implements replica.Reader.
 func (r *keyspaceRead) ReadDone(index uint64) {
+	r.index = index
 	switch {
 	case r.readFailed():
 	case r.levelTooLow != 0:
 		r.rejectLevel(keyspaceRequirement, uint64(r.levelTooLow))
-	case !r.idle || r.waits == nil:
-		r.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: index, Results: []*kvpb.OpResult{{Value: r.answer}}})
+	case r.answer.View != nil:
+		r.continueOnView()
+	case !r.answer.Idle || r.waits == nil:
+		r.finish()
 	case len(r.waits.reads) >= maxKeyspaceWaits:
 		r.reject(kvpb.Code_OVERLOADED, fmt.Sprintf("node %d has too many requests that wait for keyspaces: try again", r.cfg.ID))
 	default:
 		r.waits.reads = append(r.waits.reads, r)
+	}
+}
+
+// ReadDropped implements replica.Reader.
+func (r *keyspaceRead) ReadDropped(why replica.Drop) {
+	r.release()
+	r.dropped(why)
+}
+
+// continueOnView moves a long query to the range lane, and lets another read take its place in the
+// backlog.
+func (r *keyspaceRead) continueOnView() {
+	r.startedBy.finished(r.request, true)
+	if r.ranges.count(r.request) {
+		r.ranges.lane.enqueue(r.request, r)
+	} else {
+		r.release()
+	}
+}
+
+// run implements longRead.
+func (r *keyspaceRead) run() readWork {
+	part := keyspacePartOf(r.req)
+	answer, err := r.answer.View.Query(part.Name, part.Request)
+	r.answer.Reply = answer.Reply
+	r.err = err
+	return readWork{keys: answer.Examined, bytes: len(answer.Reply), seeks: 1}
+}
+
+// finish implements longRead.
+func (r *keyspaceRead) finish() {
+	if !r.readFailed() {
+		r.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: r.index, Results: []*kvpb.OpResult{{Value: r.answer.Reply}}})
+	}
+}
+
+// release implements longRead.
+func (r *keyspaceRead) release() {
+	if r.answer.View == nil {
+		return
+	}
+	if err := r.answer.View.Close(); err != nil && !r.Run.Stopped() {
+		r.Run.Fail(fmt.Errorf("closing the view of a keyspace: %w", err))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -29,11 +30,17 @@ type Large struct {
 // AloneAfter is how long after the last small write large writes may use the whole node.
 const AloneAfter = 100 * time.Millisecond
 
+// maxPause bounds the delay between two batches. A batch that took very long has met a stall, and
+// has not used the node for that time.
+const maxPause = 250 * time.Millisecond
+
 // largeWrites admits large writes a few at a time (NODE-16). All groups of a node share its event
 // loop, its log and its connections, so small writes and, on a slow machine, even votes have to
 // wait for whatever is in flight. A write that waits here only uses memory.
 type largeWrites struct {
 	*backend
+	queueGuard
+	window  flow.Window
 	waiting []*request
 	// encoding holds the admitted writes that have not been proposed yet.
 	encoding []*encodeJob
@@ -67,28 +74,14 @@ func (l *largeWrites) handle(q *request) bool {
 	switch {
 	case q.replica.Raft().Role() != raft.Leader:
 		q.rejectNotLeader()
-	case l.replaceEarlierAttempt(q):
 	case l.waitingBytes > 0 && l.waitingBytes+q.size > limits.Waiting:
 		l.cfg.Requests.Observer.Reached(limit.LargeWaitingBytes)
-		q.rejectOverloaded()
+		l.rejectFull(q)
 	default:
+		q.startTimeout()
 		l.waiting, l.waitingBytes = append(l.waiting, q), l.waitingBytes+q.size
 	}
 	return true
-}
-
-// replaceEarlierAttempt lets a retry take the place of a waiting attempt, which the client has
-// abandoned. It reports whether there was one.
-func (l *largeWrites) replaceEarlierAttempt(q *request) bool {
-	for i, w := range l.waiting {
-		if q.req.Session != 0 && w.req.Session == q.req.Session && w.req.Seq == q.req.Seq && w.replica == q.replica {
-			l.waitingBytes += q.size - w.size
-			l.waiting[i] = q
-			w.rejectOverloaded()
-			return true
-		}
-	}
-	return false
 }
 
 // admit starts as many waiting writes as the limits allow, oldest first.
@@ -100,29 +93,39 @@ func (l *largeWrites) admit(now env.Instant) {
 	if now >= l.aloneAt {
 		allowed = l.cfg.Large.Alone
 	}
+	allowed = min(allowed, l.window.Limit())
+	var newest *request
 	n := 0
 	for _, q := range l.waiting {
-		leads := q.replica.Raft().Role() == raft.Leader
-		if leads && l.admittedBytes > 0 && l.admittedBytes+q.size > allowed {
-			l.cfg.Requests.Observer.Reached(limit.LargeAdmittedBytes)
-			break
+		if q.replica.Raft().Role() != raft.Leader {
+			q.rejectNotLeader()
+		} else if !l.shed(now, q) {
+			if l.admittedBytes > 0 && l.admittedBytes+q.size > allowed {
+				l.cfg.Requests.Observer.Reached(limit.LargeAdmittedBytes)
+				break
+			}
+			l.start(now, q)
+			newest = q
 		}
 		n++
 		l.waitingBytes -= q.size
-		if !leads {
-			q.rejectNotLeader()
-			continue
-		}
-		if l.admittedBytes == 0 {
-			l.batchStart = now
-		}
-		l.admittedBytes += q.size
-		q.admittedBy = l
-		j := &encodeJob{large: l, request: q, wall: l.Host.WallNow()}
-		l.encoding = append(l.encoding, j)
-		l.Host.Submit(env.LaneFetch, j)
 	}
 	l.waiting = slices.Delete(l.waiting, 0, n)
+	if newest != nil {
+		newest.sample = flow.Sample{Started: now, InFlight: l.admittedBytes, Alone: l.admittedBytes == newest.size}
+	}
+}
+
+// start admits a write.
+func (l *largeWrites) start(now env.Instant, q *request) {
+	if l.admittedBytes == 0 {
+		l.batchStart = now
+	}
+	l.admittedBytes += q.size
+	q.admittedBy = l
+	j := &encodeJob{large: l, request: q, wall: l.Host.WallNow()}
+	l.encoding = append(l.encoding, j)
+	l.Host.Submit(env.LaneFetch, j)
 }
 
 // encodeJob encodes a large write off the event loop, and then proposes it.
@@ -147,12 +150,15 @@ func (j *encodeJob) Done() {
 
 // finished records that an admitted write has its response. It leaves the next admission to the
 // next turn, because a replica accepts no write while it is completing others.
-func (l *largeWrites) finished(q *request) {
+func (l *largeWrites) finished(q *request, executed bool) {
 	l.admittedBytes -= q.size
 	q.admittedBy = nil
+	now := l.Host.Now()
+	if q.sample.InFlight > 0 && executed {
+		l.window.Observe(now, q.sample, len(l.waiting) > 0)
+	}
 	if l.admittedBytes == 0 {
-		now := l.Host.Now()
-		l.pauseEnd = now.Add(time.Duration(l.cfg.Large.Pause) * now.Sub(l.batchStart))
+		l.pauseEnd = now.Add(min(time.Duration(l.cfg.Large.Pause)*now.Sub(l.batchStart), maxPause))
 	}
 }
 

@@ -19,24 +19,17 @@ const (
 	// at once, so a new cut may replace one that has been idle for keptCutEvictAfter.
 	keptCutTimeout    = 10 * time.Second
 	keptCutEvictAfter = time.Second
-	// pagesPerJob bounds the work of one job, in full pages.
-	pagesPerJob = 4
-	// seeksPerJob bounds the partitions that the pages of one job search. Responses to short lists
-	// are then on their way while the next job runs.
-	seeksPerJob = 128
 	// pagesPerCount is how many pages of keys one request counts.
 	pagesPerCount = 16
 )
 
-// pager reads the pages of range reads from their cuts, off the event loop and off the lanes that
-// apply entries. It has one job at a time. It keeps the cuts of the reads that have further pages.
+// pager reads the pages of range reads from their cuts. It keeps the cuts of the reads that have
+// further pages.
 type pager struct {
 	*backend
 	cutter *cutter
-	// waiting are the pages that no job has read yet. reading is set while a job is in progress.
-	waiting []*rangePage
-	reading bool
-	kept    []*keptCut
+	lane   *rangeLane
+	kept   []*keptCut
 	// ids draws the IDs of kept cuts. They are random so that a restarted node does not mistake an
 	// earlier ID for one of its own.
 	ids *rand.Rand
@@ -51,14 +44,15 @@ type keptCut struct {
 // rangePage is a request for a page, with the cut to read it from.
 type rangePage struct {
 	*request
-	cut *cut
+	pager *pager
+	cut   *cut
 	// countAfter is where a count continues.
 	countAfter machine.CountPosition
 	result     kvpb.RangeResult
 }
 
-func newPager(b *backend, c *cutter) pager {
-	return pager{backend: b, cutter: c, ids: rand.New(rand.NewPCG(b.cfg.Seed, 0x72616e6765))}
+func newPager(b *backend, c *cutter, lane *rangeLane) pager {
+	return pager{backend: b, cutter: c, lane: lane, ids: rand.New(rand.NewPCG(b.cfg.Seed, 0x72616e6765))}
 }
 
 // read queues a request for its first page.
@@ -80,57 +74,32 @@ func (p *pager) readKept(q *request) {
 }
 
 func (p *pager) enqueue(page *rangePage) {
-	if p.Run.Stopped() {
+	page.pager = p
+	page.cut.refs++
+	p.lane.enqueue(page.request, page)
+}
+
+// run implements longRead.
+func (page *rangePage) run() readWork {
+	page.read()
+	work := readWork{keys: int(page.result.Count), seeks: len(page.cut.state)}
+	for i := range page.pairs {
+		work.bytes += len(page.pairs[i].Key) + len(page.pairs[i].Value)
+	}
+	return work
+}
+
+// finish implements longRead.
+func (page *rangePage) finish() {
+	if page.Run.Stopped() { // A cut that is kept now would never be released.
 		page.rejectStopped()
 		return
 	}
-	page.cut.refs++
-	p.waiting = append(p.waiting, page)
+	page.pager.respond(page)
 }
 
-// startJob passes the waiting pages to a job, unless one is in progress.
-func (p *pager) startJob() {
-	if !p.reading && len(p.waiting) > 0 {
-		job := &pageJob{pager: p, pages: p.waiting}
-		p.waiting, p.reading = nil, true
-		p.Host.Submit(env.LaneRange, job)
-	}
-}
-
-// pageJob reads pages until it has done the work of pagesPerJob or seeksPerJob.
-type pageJob struct {
-	pager *pager
-	pages []*rangePage
-	read  int
-}
-
-// Run implements env.Job.
-func (j *pageJob) Run() {
-	l := &j.pager.cfg.Requests
-	keys, size, seeks := 0, 0, 0
-	for ; j.read < len(j.pages) && keys < pagesPerJob*l.PagePairs && size < pagesPerJob*l.PageBytes && seeks < seeksPerJob; j.read++ {
-		page := j.pages[j.read]
-		page.read()
-		seeks += len(page.cut.state)
-		keys += 1 + int(page.result.Count)
-		for i := range page.pairs {
-			size += len(page.pairs[i].Key) + len(page.pairs[i].Value)
-		}
-	}
-}
-
-// Done implements env.Job.
-func (j *pageJob) Done() {
-	p := j.pager
-	p.reading, p.waiting = false, slices.Concat(j.pages[j.read:], p.waiting)
-	for _, page := range j.pages[:j.read] {
-		p.respond(page)
-		p.cutter.release(page.cut)
-	}
-	if p.Run.Stopped() {
-		p.stop()
-	}
-}
+// release implements longRead.
+func (page *rangePage) release() { page.pager.cutter.release(page.cut) }
 
 // read reads the page. It runs off the event loop.
 func (page *rangePage) read() {
@@ -227,15 +196,4 @@ func (p *pager) expire(now env.Instant) env.Instant {
 		}
 	}
 	return next
-}
-
-// stop rejects the waiting requests, and releases all cuts.
-func (p *pager) stop() {
-	waiting := p.waiting
-	p.waiting = nil
-	for _, page := range waiting {
-		page.rejectStopped()
-		p.cutter.release(page.cut)
-	}
-	p.expire(env.Never)
 }

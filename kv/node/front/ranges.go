@@ -19,11 +19,13 @@ type rangeReads struct {
 	*backend
 	cutter cutter
 	pager  pager
+	lane   rangeLane
 	// queues has an entry for each set of partitions with a waiting request or a cut in progress.
 	queues map[string]*rangeQueue
 	// due are the queues whose cut begins in the next turn.
 	due []*rangeQueue
-	// pending counts the requests of all three kinds that have no response yet.
+	// pending counts the requests of all three kinds, and the long queries of keyspaces, that have
+	// no response yet.
 	pending int
 	key     []byte
 }
@@ -34,9 +36,10 @@ type rangeQueue struct {
 	waiting []*request
 }
 
-func (s *rangeReads) init(b *backend) {
+func (s *rangeReads) init(b *backend, l *load) {
 	s.backend, s.cutter.backend, s.queues = b, b, map[string]*rangeQueue{}
-	s.pager = newPager(b, &s.cutter)
+	s.lane = rangeLane{backend: b, queueGuard: queueGuard{load: l}}
+	s.pager = newPager(b, &s.cutter, &s.lane)
 }
 
 func rangeOf(req *kvpb.Request) kvop.Range { return kvop.Range{From: req.Range.From, To: req.Range.To} }
@@ -72,7 +75,7 @@ func (q *request) checkPartitions() error {
 	return nil
 }
 
-// admit counts a request as pending until its response, or rejects it and returns false.
+// admit checks a request and passes it to count.
 func (s *rangeReads) admit(q *request) bool {
 	if q.replica != nil {
 		if err := q.checkPartitions(); err != nil {
@@ -80,10 +83,16 @@ func (s *rangeReads) admit(q *request) bool {
 			return false
 		}
 	}
+	return s.count(q)
+}
+
+// count counts a request as pending until its response, or rejects it and returns false.
+func (s *rangeReads) count(q *request) bool {
 	if l := &s.cfg.Requests; l.Observer.If(limit.RangeReads, s.pending >= l.RangeReads) {
-		q.rejectOverloaded()
+		s.lane.rejectFull(q)
 		return false
 	}
+	q.startTimeout()
 	s.pending++
 	reply := q.reply
 	q.reply = func(resp *kvpb.Response) {
@@ -186,7 +195,7 @@ func (s *rangeReads) cutEnded(queue *rangeQueue) {
 // turn starts to read the waiting pages, releases what has been idle for too long, and returns when
 // it must be called again.
 func (s *rangeReads) turn(now env.Instant) env.Instant {
-	s.pager.startJob()
+	s.lane.startJob(now)
 	if len(s.due) > 0 {
 		return now
 	}
@@ -201,6 +210,7 @@ func (s *rangeReads) stop() {
 	for _, queue := range due {
 		s.cutEnded(queue)
 	}
-	s.pager.stop()
+	s.lane.stop()
+	s.pager.expire(env.Never)
 	s.cutter.expire(env.Never)
 }

@@ -15,6 +15,19 @@ import (
 
 // read handles READ and SCAN.
 func (f *Front) read(q *request) {
+	b := &f.reads
+	if q.req.Stale {
+		b = &f.staleReads
+	}
+	// A read with a reservation waits for its turn on the keys instead.
+	if q.req.Reservation != 0 || b.admitRead(q) {
+		f.startRead(q)
+	} else {
+		b.delay(q, func() { f.startRead(q) })
+	}
+}
+
+func (f *Front) startRead(q *request) {
 	switch {
 	case q.req.Stale:
 		q.use().ReadStale(q)

@@ -3,6 +3,8 @@ package front
 import (
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -23,6 +25,8 @@ type request struct {
 	// deletesRange is noted on arrival, because the operations of a write have left the CPU cache
 	// by the time of its response.
 	deletesRange bool
+	// joinable is set in a write that retries can find.
+	joinable bool
 
 	// These fields hold the result of a read. They belong to the apply job until ReadDone.
 	values      []machine.OpResult
@@ -37,10 +41,16 @@ type request struct {
 	size int
 	// admittedBy is set from the admission of a large write until its response.
 	admittedBy *largeWrites
-	// startedBy is set from the start of any other write until its response, and cost is its share
+	// startedBy is set from the start of any other write or read until its response, and cost is its share
 	// of the backlog.
 	startedBy *backlogQueue
 	cost      int
+	// sample is set in the started requests whose latency is measured.
+	sample flow.Sample
+	// arrived and deadline are set by startTimeout.
+	arrived, deadline env.Instant
+	// copies are the retries that wait for the response to this write.
+	copies []*request
 	// write lets reservations delay a write, or wait for it.
 	write reserve.Write
 }
@@ -56,10 +66,10 @@ func (q *request) use() *replica.Replica { return q.Replicas.Use(q.replica) }
 // respond completes a response and sends it.
 func (q *request) respond(resp *kvpb.Response) {
 	if q.admittedBy != nil {
-		q.admittedBy.finished(q)
+		q.admittedBy.finished(q, executed(resp.Code))
 	}
 	if q.startedBy != nil {
-		q.startedBy.finished(q)
+		q.startedBy.finished(q, executed(resp.Code))
 	}
 	q.reservations.responded(q, resp.Code)
 	resp.Id = q.id
@@ -67,8 +77,15 @@ func (q *request) respond(resp *kvpb.Response) {
 	if q.replica != nil {
 		resp.Partition = uint64(q.replica.Group())
 	}
+	if q.joinable {
+		q.retries.respond(q, resp)
+		return
+	}
 	q.reply(resp)
 }
+
+// executed reports whether a response with this code has the result of its request.
+func executed(code kvpb.Code) bool { return code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED }
 
 func (q *request) reject(code kvpb.Code, message string) {
 	q.respond(&kvpb.Response{Code: code, Message: message})

@@ -120,10 +120,11 @@ func (v *reservations) admit(f *Front, q *request) bool {
 	}
 	w := &q.write
 	w.Group, w.Reservation, w.Ops = q.replica.Group(), q.req.Reservation, (*writtenKeys)(q)
-	switch {
-	case v.Admit(w):
+	if v.Admit(w) {
 		return true
-	case !v.Delay(v.node.Host.Now(), w, writeBytes(q.req), func() { f.admitted(q) }):
+	}
+	q.startTimeout()
+	if !v.Delay(q.arrived, w, writeBytes(q.req), func() { f.admitted(q) }) {
 		q.rejectOverloaded()
 	}
 	return false
@@ -133,7 +134,7 @@ func (v *reservations) admit(f *Front, q *request) bool {
 // other commit will be sent again. The reservation of a range delete belongs to one request.
 func (v *reservations) responded(q *request, code kvpb.Code) {
 	v.End(&q.write)
-	if q.kind.command != nil && (code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED || q.deletesRange) {
+	if q.kind.command != nil && (executed(code) || q.deletesRange) {
 		v.release(q.req.Reservation)
 	}
 }

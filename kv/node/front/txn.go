@@ -55,7 +55,7 @@ func (f *Front) transact(q *request) {
 	}
 	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts, Ticket: ticketOf(q.req)}
 	begin := func() { f.Transactions.manager.Begin(t, &txnWriter{q, order}) }
-	if f.txns.admit(q) {
+	if f.txns.admitWrite(q) {
 		begin()
 	} else {
 		f.txns.delay(q, begin)

@@ -38,8 +38,10 @@ func (f *Front) admitted(q *request) {
 	switch {
 	case f.Run.Stopped():
 		q.rejectStopped()
+	case q.deadline != 0 && q.req.TimeoutMs != 0 && f.Host.Now() >= q.deadline:
+		q.rejectLate(f.Host.Now())
 	case f.large.handle(q):
-	case f.writes.admit(q):
+	case f.writes.admitWrite(q):
 		q.encodeAndPropose()
 	default:
 		f.writes.delay(q, q.encodeAndPropose)

@@ -27,6 +27,8 @@ type disk struct {
 	// applying is set if every turn since applySince has ended with an apply job in progress.
 	applying   bool
 	applySince time.Duration
+	// nodeStalled is set if the node reported a stall after the replica's last turn.
+	nodeStalled bool
 }
 
 // write is a pending write. By the core's own time, it began between earliest and latest.
@@ -45,7 +47,7 @@ func (d *disk) noteApplying(applying bool, now time.Duration) {
 // mayHang reports whether the replica may consider its log or its state machine to hang.
 func (d *disk) mayHang(now, electionTimeout time.Duration) bool {
 	since := now - hangTimeouts*electionTimeout
-	return len(d.writes) > 0 && d.writes[0].earliest < since || d.applying && d.applySince < since
+	return d.nodeStalled || len(d.writes) > 0 && d.writes[0].earliest < since || d.applying && d.applySince < since
 }
 
 // output checks the log of the core against the entries and snapshots that it has taken.

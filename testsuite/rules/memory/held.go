@@ -121,7 +121,7 @@ func (p place) checkNode(m *cluster.Member) {
 	front, txns, err := m.Usage()
 	t := &p.cfg.Tuning
 	p.atMost("transactions", txns.Running, t.Txn.Running, "transactions to coordinate")
-	p.atMost("transaction-waiters", txns.MostWaiters, t.Txn.Waiters, "requests that wait for one transaction")
+	p.atMost("transaction-waiters", front.MostRetries, t.Txn.Waiters, "retries that wait for one write")
 	p.atMost("transaction-reads", txns.MostReadBytes, t.Txn.ReadBytes, "bytes in the votes of one transaction")
 	p.atMost("heavy-transactions", txns.Admitted, t.Txn.Admitted, "admitted heavy transactions (TPC-8)")
 	p.accounted("transactions", err)

@@ -1,0 +1,98 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
+)
+
+// stallTimeouts is the number of election timeouts after which a job that has not finished makes
+// the node stalled.
+const stallTimeouts = 10
+
+// checkHealthEvery is the least time between two judgments of a healthy node, which spares most
+// turns their cost.
+const checkHealthEvery = 20 * time.Millisecond
+
+// healthCheck carries measurements and probes to the node's health.Monitor, and its judgment to all
+// groups (NODE-38).
+type healthCheck struct {
+	id        env.NodeID
+	monitor   *health.Monitor
+	host      env.Transport
+	groups    *groups
+	commit    *groupCommit
+	applies   *applyLanes
+	isRemoved func(env.NodeID) bool
+	// congested reports whether requests wait for their turn.
+	congested func() bool
+	nextCheck env.Instant
+}
+
+// turn updates the judgment, sends the probes that are due, and returns when the next ones are.
+func (h *healthCheck) turn(now env.Instant) env.Instant {
+	if now < h.nextCheck {
+		return env.Never
+	}
+	m := h.monitor
+	stalled := m.Stalled()
+	m.Update(now, h.applies.stuckFor(now))
+	if m.Stalled() != stalled {
+		h.touchAll()
+	}
+	if min(m.DiskProbeAt(), m.ProbeAt()) == env.Never {
+		h.nextCheck = now.Add(checkHealthEvery)
+		return env.Never
+	}
+	if h.congested() {
+		m.Congested()
+	}
+	if now >= m.ProbeAt() {
+		h.probePeers()
+	}
+	if now >= m.DiskProbeAt() {
+		h.commit.probe()
+		return m.ProbeAt()
+	}
+	return min(m.DiskProbeAt(), m.ProbeAt())
+}
+
+// touchAll gives every replica a turn, so that the idle ones act on the judgment too.
+func (h *healthCheck) touchAll() {
+	for r := range h.groups.All() {
+		h.groups.Use(r)
+	}
+}
+
+// probePeers sends a probe to each node that shares a group with this one.
+func (h *healthCheck) probePeers() {
+	probe := h.monitor.NextProbe()
+	done := []env.NodeID{h.id}
+	for r := range h.groups.All() {
+		for _, member := range r.Raft().Configuration().Members {
+			to := env.NodeID(member.Node())
+			if !slices.Contains(done, to) && !h.isRemoved(to) {
+				done = append(done, to)
+				h.host.Send(to, env.ChannelControl, envelope.AppendProbe(nil, probe))
+			}
+		}
+	}
+	if slices.ContainsFunc(done, h.monitor.MuchFaster) {
+		h.touchAll()
+	}
+}
+
+func (h *healthCheck) receive(now env.Instant, from env.NodeID, payload []byte) bool {
+	m, err := envelope.Decode(payload)
+	if err != nil {
+		return false
+	}
+	response := h.monitor.Receive(now, from, m.Probe)
+	if !m.Probe.Response {
+		h.host.Send(from, env.ChannelControl, envelope.AppendProbe(nil, response))
+	}
+	return true
+}
