@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // Outcome says what is known about the effect of an operation or of one of its items.
@@ -32,8 +33,8 @@ var (
 	// ErrInvalid means that the request was rejected as invalid and was not applied.
 	ErrInvalid = errors.New("invalid request, not applied")
 	// ErrOverloaded means that the operation was not applied because too many operations are queued
-	// in this client, or because it exceeded a read limit or a watch budget. Such an error also
-	// matches ErrUnavailable.
+	// in this client, because the cluster is too busy to meet its deadline, or because it exceeded a
+	// read limit or a watch budget. Such an error also matches ErrUnavailable.
 	ErrOverloaded = errors.New("too many operations are queued in this client, not applied")
 	// ErrClosed means that the client was closed. The outcome may be Failed or Unknown.
 	ErrClosed = errors.New("client closed")
@@ -62,6 +63,8 @@ type Error struct {
 	Hint string
 
 	reason core.Reason
+	// shed is set if the operation has waited too long for its turn.
+	shed bool
 }
 
 // Error implements error.
@@ -87,7 +90,7 @@ func (e *Error) Is(target error) bool {
 	case ErrInvalid:
 		return e.reason == core.ReasonInvalid && e.Outcome == Failed
 	case ErrOverloaded:
-		return e.reason == core.ReasonOverloaded && e.Outcome == Failed
+		return (e.reason == core.ReasonOverloaded || e.shed) && e.Outcome == Failed
 	case ErrClosed:
 		return e.reason == core.ReasonClosed
 	case ErrWrongCluster:
@@ -116,6 +119,8 @@ func hintFor(e *core.Error) string {
 		return "do not retry"
 	case e.Reason == core.ReasonOverloaded:
 		return "retry after a pause, or raise MaxQueued"
+	case e.Rejection == kvpb.Reason_WAITED_TOO_LONG:
+		return "retry after a pause, and send fewer requests at a time"
 	case e.Reason == core.ReasonClosed:
 		return "use a new client"
 	case e.Reason == core.ReasonRefused:
@@ -142,6 +147,7 @@ func (e *causeError) Unwrap() []error { return []error{e.core, e.ctx} }
 // has ended.
 func (c *Client) errorOf(e *core.Error, ctxErr error) error {
 	out := &Error{Outcome: e.Outcome, Op: e.Kind.String(), Cause: e, Hint: hintFor(e), reason: e.Reason}
+	out.shed = e.Rejection == kvpb.Reason_WAITED_TOO_LONG
 	if e.LastEndpoint >= 0 {
 		out.Endpoint = c.Endpoint(e.LastEndpoint)
 	}

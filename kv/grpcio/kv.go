@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
@@ -195,6 +196,10 @@ func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 // local runs a request on this node.
 func (k *KV) local(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	req.WatchCredit = 0 // a unary call has only one response
+	if deadline, ok := ctx.Deadline(); ok {
+		remaining := flow.TimeoutMs(time.Until(deadline))
+		req.TimeoutMs = min(cmp.Or(req.TimeoutMs, remaining), remaining)
+	}
 	size := requestBytes(req)
 	k.held.Add(int64(size))
 	resp, err := callOnLoop(ctx, k.cfg.Loop, func(reply func(*kvpb.Response)) {

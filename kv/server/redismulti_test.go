@@ -102,12 +102,8 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 	}
 	require.Equal(t, "["+strings.Repeat("(nil) ", 1023)+"(nil)]", exec(with("WATCH", "k%d", 128), each("GET read%d", 1024)))
 
-	most := 1024
-	if race.Enabled { // The largest transaction takes minutes then, and may never finish under load.
-		most = 200
-	}
-	full := exec(with("WATCH", "watched%d", most), with("MGET", "read%d", most), each("INCR n%d", most))
-	require.True(t, strings.HasSuffix(full, strings.Repeat(" 1", most)+"]"), "%.200s", full)
+	full := exec(with("WATCH", "watched%d", 1024), with("MGET", "read%d", 1024), each("INCR n%d", 1024))
+	require.True(t, strings.HasSuffix(full, strings.Repeat(" 1", 1024)+"]"), "%.200s", full)
 
 	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1025)))
 	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1), with("MGET", "read%d", 2049)))

@@ -27,8 +27,7 @@ func TestTransactionsReadMoreKeysThanTheyMayWrite(t *testing.T) {
 	forPartitions(t, []int{0, 1, 4}, func(t *testing.T, partitions int) {
 		c := startCluster(t, 1, withPartitions(partitions))
 		c.awaitLevel()
-		// On a slow machine, no attempt of so large a request would finish before it is retried.
-		cl := c.client(client.Config{RequestTimeout: hang, AttemptTimeout: hang / 2})
+		cl := c.patientClient()
 		ctx, cancel := context.WithTimeout(t.Context(), hang)
 		defer cancel()
 

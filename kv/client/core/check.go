@@ -92,7 +92,7 @@ func (s *sessions) check(g *group) error {
 		return fmt.Errorf("CORE-5: group %d: next sequence number %d, acked %d, window %d", g.id, g.sess.next, g.sess.acked, s.cfg.SessionWindow)
 	case waiting > 0 && g.sess.id == 0 && g.sess.opening == nil:
 		return fmt.Errorf("CORE-1: group %d: %d operations wait for a session, but none is being opened", g.id, waiting)
-	case waiting > 0 && g.sess.hasRoom():
+	case waiting > 0 && g.sess.hasRoom() && g.writeBytes == 0:
 		return fmt.Errorf("CORE-1: group %d: %d operations wait for a session that has room", g.id, waiting)
 	case g.keepAlive.at != s.keepAliveAt(g):
 		return fmt.Errorf("CORE-15: group %d: the keep-alive of session %d is scheduled for the wrong time", g.id, g.sess.id)

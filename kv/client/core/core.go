@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 )
 
 // Core is the state machine of a client: it routes, retries and completes operations. See the
@@ -16,6 +17,9 @@ type Core struct {
 	// them.
 	validator validator
 	retry     retryPolicy
+	resends   resendBudget
+	writes    writeWindow
+	shedder   flow.Shedder
 	ops       opTable
 	routes    routes
 	groups    groupSet
@@ -93,6 +97,7 @@ func (c *Core) Submit(now env.Instant, spec Op) OpID {
 	o := c.ops.newOp(roleUser)
 	id := o.id // the operation may end, and its memory be reused, before Submit returns
 	o.spec, o.read, o.deadline = spec, spec.isRead(), spec.Deadline
+	o.submitted = now
 	if spec.Kind == DeleteRange {
 		o.placeRangeDelete(c.cfg.Sharded)
 	}
@@ -139,6 +144,9 @@ func (c *Core) admit(now env.Instant, spec *Op) (reason Reason, message string) 
 func (c *Core) mayExpedite(spec *Op) bool { return spec.renewal && c.ops.express < c.cfg.maxExpress() }
 
 func (c *Core) start(now env.Instant, o *op) {
+	if c.shed(now, o) {
+		return
+	}
 	c.ops.activate(o)
 	c.route(now, o)
 }
@@ -156,7 +164,7 @@ func (c *Core) advance(now env.Instant) {
 	for i := 0; ; {
 		for i < len(groups.touched) {
 			// This loop only uses up sequence numbers, so it never has to return to a group.
-			if g := groups.touched[i]; g.awaitingSession.n > 0 && g.sess.hasRoom() {
+			if g := groups.touched[i]; g.awaitingSession.n > 0 && c.mayWrite(g) {
 				c.dispatch(now, g.awaitingSession.head)
 			} else {
 				i++
@@ -232,6 +240,7 @@ func (c *Core) Tick(now env.Instant) {
 	for c.ops.timers.next() <= now {
 		o := c.ops.timers[0].op
 		switch {
+		case c.shed(now, o):
 		case o.giveUpAt() <= now:
 			c.giveUp(now, o, ReasonDeadline, o.deadlineMessage(c.routes.request))
 		case o.state == inFlight:
@@ -262,6 +271,9 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 	}
 	if o.cur.id != 0 {
 		c.endpoints.suspect(now, o)
+		if reason == ReasonDeadline {
+			c.writes.observe(o, now.Sub(o.cur.sent))
+		}
 	}
 	outcome := Failed
 	if !o.read && o.unsettled() > 0 {
@@ -273,6 +285,7 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 // finish ends a submitted operation, or a part of one.
 func (c *Core) finish(o *op, done Completion) {
 	c.sessions.releaseSequence(o)
+	c.releaseWrite(o)
 	c.ops.deactivate(o)
 	if o.spec.Kind == Watch {
 		c.ops.watches--

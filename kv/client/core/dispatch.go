@@ -1,6 +1,9 @@
 package core
 
-import "github.com/holdfastdb/holdfast/kv/env"
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
+)
 
 // maxRedirects is the maximum number of consecutive retries without a backoff.
 const maxRedirects = 3
@@ -46,6 +49,9 @@ func (c *Core) route(now env.Instant, o *op) {
 
 // dispatch sends the operation, or moves it to the state in which it has to wait.
 func (c *Core) dispatch(now env.Instant, o *op) {
+	if c.shed(now, o) {
+		return
+	}
 	g := o.group
 	o.limitWatchRetries(now)
 	if o.sessionLost() {
@@ -64,12 +70,14 @@ func (c *Core) dispatch(now env.Instant, o *op) {
 		o.avoid = 0
 	}
 	if o.needsSession() && o.seq == 0 {
-		if !g.sess.hasRoom() {
+		c.releaseWrite(o) // it may have had another sequence number
+		if !c.mayWrite(g) {
 			c.ops.hold(o, awaitingSession)
 			c.sessions.ensure(now, g)
 			return
 		}
 		o.session, o.seq = g.sess.id, g.sess.nextSequence()
+		c.writes.charge(o)
 	}
 	ep := c.router.pick(now, o)
 	if ep < 0 {
@@ -83,26 +91,35 @@ func (c *Core) send(now env.Instant, o *op, ep int) {
 	o.cur = attempt{id: c.ops.newID(o.slot), ep: ep, sent: now, session: o.session}
 	e := &c.endpoints.all[ep]
 	e.lastUsed = now
-	if e.waitingSince == 0 && o.spec.Kind != Watch && o.spec.keyspaceWait() == 0 {
+	if e.waitingSince == 0 && !o.waitsOnNode() {
 		e.waitingSince = now
 	}
 	o.attempts++
 	o.avoid, o.awaitsLeader = 0, false
 	c.ops.move(o, inFlight)
-	timeout := now.Add(c.retry.attemptTimeout(o, len(c.endpoints.all)))
+	timeout := now.Add(c.retry.attemptTimeout(o, len(c.endpoints.all), e.latency))
 	if o.deadline != 0 && (o.deadline < timeout || !o.internal() && !o.read && o.spec.NoSession) {
 		// A write without a session cannot be retried, so it waits until its deadline.
 		timeout = o.deadline
 	}
 	c.ops.timers.set(&o.timer, timeout)
 	c.windows.charge(o)
-	c.out.Sends = append(c.out.Sends, Send{Endpoint: ep, Request: o.request(c.routes.cluster)})
+	req := o.request(c.routes.cluster)
+	if !o.internal() {
+		req.TimeoutMs = flow.TimeoutMs(o.giveUpAt().Sub(now))
+	}
+	c.out.Sends = append(c.out.Sends, Send{Endpoint: ep, Request: req})
 }
 
 // timedOut handles an attempt that got no response within its timeout.
 func (c *Core) timedOut(now env.Instant, o *op) {
+	silent := c.endpoints.suspect(now, o)
+	if !c.mayResend(now, o, silent) {
+		c.keepWaiting(now, o)
+		return
+	}
 	// An endpoint that responds to other requests may still be unable to reach the leader.
-	if c.endpoints.suspect(now, o) || o.timeouts > 0 || o.anyReplica() || o.role == roleTable {
+	if silent || o.timeouts > 0 || o.anyReplica() || o.role == roleTable {
 		o.avoid = o.cur.ep + 1
 	}
 	o.timeouts++
@@ -156,6 +173,7 @@ func (c *Core) backOff(now env.Instant, o *op, awaitsLeader bool) {
 // leaderFound retries the operations that were backing off because the group had no known leader.
 func (c *Core) leaderFound(now env.Instant, g *group) {
 	c.windows.changed = true
+	c.expireOverdue(now, g)
 	for o := g.backingOff.head; o != nil; {
 		next := o.next
 		if o.awaitsLeader {

@@ -81,6 +81,8 @@
 //	endpointSet  the known servers, their health, and dialing and hanging up
 //	router       maps keys to groups, tracks leaders, and picks endpoints
 //	retryPolicy  timeouts and backoffs
+//	resendBudget limits the resends after timeouts
+//	writeWindow  limits the bytes of small writes in flight
 //	sessions     opens, refreshes and closes sessions
 //	sendWindows  limits the bytes of large writes in flight to each endpoint
 //	pacer        holds large writes until they can be sent
@@ -197,4 +199,10 @@
 //	CORE-41 With TxnSpec.Copy, a transaction that has not written retries on a copy: its previous
 //	        reads, repeated and validated after the attempt has begun. An attempt that only reads
 //	        from the copy needs no validation, and holds no reservation while its function runs.
+//	CORE-42 Resends after a timeout are limited to a few, plus a tenth of the successes, plus one per
+//	        group and AttemptTimeout. Other attempts keep waiting. Resends that turn out to have been
+//	        needed do not count, and neither do those to a new leader or after a broken connection.
+//	CORE-43 Each request carries the remaining time of its operation. The writes in flight are
+//	        limited to what completes in a fraction of that time, and an operation that has waited
+//	        too long in the client is not sent (FLOW-2).
 package core

@@ -19,6 +19,8 @@ type endpoint struct {
 	// been none. Watches do not count, because nodes hold on to them.
 	waitingSince env.Instant
 	lastResponse env.Instant
+	// latency is how long the last response took, unless the node delayed it on purpose.
+	latency time.Duration
 	// avoidUntil is set when the endpoint has been silent.
 	avoidUntil env.Instant
 
@@ -108,6 +110,7 @@ func (s *endpointSet) noteResponse(now env.Instant, ep int, node uint64) {
 // disconnect stops sending to the endpoint.
 func (s *endpointSet) disconnect(ep int) {
 	s.all[ep].connected, s.all[ep].waitingSince = false, 0
+	s.all[ep].latency = 0
 	s.generation++
 	s.groups.forgetLeader(ep)
 }

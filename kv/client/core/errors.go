@@ -15,7 +15,8 @@ const (
 	ReasonInvalid Reason = iota + 1
 	// ReasonOverloaded means that too many operations are queued in this client.
 	ReasonOverloaded
-	// ReasonDeadline means that the operation's deadline passed.
+	// ReasonDeadline means that the operation's deadline passed, or that an overloaded cluster could
+	// not have met it. Error.Rejection is then WAITED_TOO_LONG.
 	ReasonDeadline
 	// ReasonCanceled means that the caller canceled the operation.
 	ReasonCanceled
@@ -76,7 +77,8 @@ type Error struct {
 	Reason  Reason
 	// Message has further details, if there are any.
 	Message string
-	// Rejection is the node's reason code if a node rejected the operation as invalid.
+	// Rejection is the node's reason code if a node rejected the operation as invalid, or
+	// WAITED_TOO_LONG.
 	Rejection kvpb.Reason
 	// Attempts is the number of times the operation was sent.
 	Attempts int

@@ -14,6 +14,12 @@ type group struct {
 	awaitingSession, backingOff list
 	// touched is set while the group is in groupSet.touched.
 	touched bool
+	// writeBytes is the group's part of writeWindow.used.
+	writeBytes int
+	// overdue is set if an attempt has timed out and was not repeated. probeAt is when the next one
+	// may be repeated without a budget.
+	overdue bool
+	probeAt env.Instant
 
 	// keepAlive fires when the session must be refreshed.
 	keepAlive timer

@@ -96,8 +96,8 @@ type op struct {
 	earlier   []attempt
 	forgotten int
 
-	deadline env.Instant
-	timer    timer
+	submitted, deadline env.Instant
+	timer               timer
 
 	// attempts counts all sends, backoffs counts the backoffs since the last progress, and
 	// redirects counts the immediate retries since the last backoff.
@@ -109,6 +109,9 @@ type op struct {
 	// largeBytes is the size of a large write, and 0 for other operations. charged is 1 + the
 	// endpoint whose send window that size is charged to, or 0 for none.
 	largeBytes, charged int
+	// smallBytes is the size of any other write. While that is charged to the writeWindow,
+	// windowUsed is how much of the window was used when it was.
+	smallBytes, windowUsed int
 	// avoid is 1 + the endpoint that the next attempt should avoid, or 0 for none.
 	avoid int
 
@@ -116,7 +119,7 @@ type op struct {
 	lastCode     kvpb.Code
 	lastMessage  string
 	lastEndpoint int
-	// rejection is the reason code of the INVALID response that ended the operation.
+	// rejection is the reason code with which the operation was rejected.
 	rejection kvpb.Reason
 }
 

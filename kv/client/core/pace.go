@@ -15,7 +15,8 @@ const (
 	unitsPerTimeout = 4
 )
 
-// measure sets largeBytes if the operation is a write of at least threshold bytes.
+// measure sets largeBytes if the operation is a write of at least threshold bytes, and smallBytes
+// if it is another write.
 func (o *op) measure(threshold int) {
 	spec := &o.spec
 	if o.read || spec.Kind == MultiPut { // the parts of a MultiPut are measured instead
@@ -28,6 +29,8 @@ func (o *op) measure(threshold int) {
 	}
 	if size >= threshold {
 		o.largeBytes = size
+	} else {
+		o.smallBytes = size
 	}
 }
 

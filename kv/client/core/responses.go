@@ -52,6 +52,13 @@ func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Respons
 	if current {
 		c.windows.observe(ep, o.largeBytes, now.Sub(a.sent), resp.Code)
 	}
+	if !o.waitsOnNode() {
+		c.endpoints.all[ep].latency = now.Sub(a.sent)
+	}
+	if resp.Code == kvpb.Code_OK || resp.Code == kvpb.Code_CONDITION_FAILED {
+		c.resends.earn(o, current)
+		c.writes.observe(o, now.Sub(a.sent))
+	}
 	switch {
 	case o.listCall != nil && o.listCall.answers(resp.Code):
 		c.lister.answered(now, o, ep, resp, a.sent)
@@ -208,6 +215,11 @@ func (c *Core) rejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a a
 		}
 		c.giveUp(now, o, ReasonTooOld, resp.Message)
 	default: // OVERLOADED, WINDOW_FULL: the right endpoint at the wrong time
+		if resp.Reason == kvpb.Reason_WAITED_TOO_LONG && !o.internal() {
+			o.rejection = resp.Reason
+			c.giveUp(now, o, ReasonDeadline, resp.Message)
+			return
+		}
 		c.backOff(now, o, false)
 	}
 }

@@ -20,13 +20,15 @@ type retryPolicy struct {
 // request than it can process. A request for the routing table is cheap and any node can serve it,
 // so its timeout doubles only once per round of endpoints. Otherwise a few dead nodes would hold up
 // the client after a long outage.
-func (p *retryPolicy) attemptTimeout(o *op, endpoints int) time.Duration {
+//
+// An endpoint whose last response took latency gets at least twice that time.
+func (p *retryPolicy) attemptTimeout(o *op, endpoints int, latency time.Duration) time.Duration {
 	initial := p.cfg.AttemptTimeout * time.Duration(1+o.largeBytes/(unitsPerTimeout*p.cfg.LargeBytes))
 	doublings := o.timeouts
 	if o.role == roleTable {
 		doublings /= endpoints
 	}
-	timeout := min(initial<<min(doublings, maxDoublings), p.cfg.MaxAttemptTimeout)
+	timeout := min(max(initial<<min(doublings, maxDoublings), 2*latency), p.cfg.MaxAttemptTimeout)
 	if o.spec.Kind == Watch {
 		timeout += o.spec.Watch.Wait
 	}

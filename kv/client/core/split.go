@@ -110,6 +110,7 @@ func (sp *splitter) startPart(now env.Instant, parent *op) {
 	}
 	o := sp.ops.newOp(rolePart)
 	o.spec, o.read, o.deadline = spec, parent.read, parent.deadline
+	o.submitted = now
 	o.measure(sp.cfg.LargeBytes)
 	o.parent, o.share, o.group = parent, s.started, share.group
 	s.started++

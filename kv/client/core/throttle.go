@@ -1,0 +1,85 @@
+package core
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+const (
+	// minWriteBytes and maxWriteBytes are the bounds of writeWindow.limit. The upper one is half of
+	// what a node accepts from one stream, so that renewals do not have to wait for room there.
+	minWriteBytes, maxWriteBytes = 256 << 10, 8 << 20
+	// maxWriteLatency bounds the latency that a writeWindow aims at.
+	maxWriteLatency = time.Second
+)
+
+// writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
+// what completes within a third of their timeout (CORE-43). More would wait in the buffers of a
+// connection, where nothing can overtake them, and where nobody notices that they have expired.
+type writeWindow struct{ limit, used int }
+
+// hasRoom reports whether a group, which is one of so many, may send another write. Each group can
+// use its share, so that one without a leader does not stop the others.
+func (w *writeWindow) hasRoom(g *group, groups int) bool {
+	limit := max(w.limit, minWriteBytes)
+	return w.used < limit || g.writeBytes <= limit/groups
+}
+
+// charge counts a write until it is released.
+func (w *writeWindow) charge(o *op) {
+	w.used += o.smallBytes
+	o.group.writeBytes += o.smallBytes
+	o.windowUsed = w.used
+}
+
+// releaseWrite reverses writeWindow.charge, if the operation was charged.
+func (c *Core) releaseWrite(o *op) {
+	if o.windowUsed > 0 {
+		c.writes.used -= o.smallBytes
+		o.group.writeBytes -= o.smallBytes
+		o.windowUsed = 0
+		c.groups.touch(o.group)
+	}
+}
+
+// observe adapts the limit to the latency of a write.
+func (w *writeWindow) observe(o *op, latency time.Duration) {
+	// A window that was hardly used says little about the capacity.
+	if o.windowUsed >= minWriteBytes/2 && o.smallBytes > 0 {
+		target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
+		w.limit = min(flow.Scale(o.windowUsed, latency, target), maxWriteBytes)
+	}
+}
+
+// mayWrite reports whether another write of the group can get a sequence number.
+func (c *Core) mayWrite(g *group) bool {
+	return g.sess.hasRoom() && c.writes.hasRoom(g, len(c.groups.all))
+}
+
+// throttled reports whether the operation waits behind other operations of this client, rather than
+// for a leader or a session.
+func (o *op) throttled() bool {
+	switch o.state {
+	case awaitingSession:
+		return o.group.sess.id != 0
+	case paced:
+		return o.group.leader.confirmed
+	}
+	return o.state == queued
+}
+
+// shed ends a throttled operation that is no longer worth sending (FLOW-2), and reports whether it
+// has.
+func (c *Core) shed(now env.Instant, o *op) bool {
+	if !o.throttled() || o.deadline == 0 || !c.shedder.Sheds(now, o.submitted, o.deadline) {
+		return false
+	}
+	if now < o.deadline {
+		o.rejection = kvpb.Reason_WAITED_TOO_LONG
+	}
+	c.giveUp(now, o, ReasonDeadline, o.deadlineMessage(nil))
+	return true
+}
