@@ -53,9 +53,12 @@ func (s *Server) gateway() http.Handler {
 	return mux
 }
 
-// serveHealth reports whether a linearizable read succeeds.
+// serveHealth reports whether a linearizable read succeeds, and the node is not stalled.
 func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 	c, err := s.begin(r.Context(), true)
+	if stall := s.cfg.Service.Stall(); stall != "" {
+		err = status.Error(codes.Unavailable, stall)
+	}
 	if err == nil {
 		_, err = c.acknowledge(r.Context(), nil)
 	}

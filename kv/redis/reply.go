@@ -16,6 +16,8 @@ const bulkOverhead = 16
 type reply struct {
 	data    []byte
 	version resp.Version
+	// tooBusy is set if the reply is service.ErrTooBusy.
+	tooBusy bool
 }
 
 func (r *reply) ok()              { r.data = resp.AppendSimple(r.data, "OK") }
@@ -57,6 +59,7 @@ func (r *reply) outcome(err error) {
 	if _, explained := errors.AsType[*service.Error](err); failure.Code == service.Unknown && !explained {
 		failure = errUnknown
 	}
+	r.tooBusy = failure == service.ErrTooBusy
 	r.fail(errorText(failure))
 }
 

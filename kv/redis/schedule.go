@@ -167,7 +167,12 @@ func (s *schedule) beginTurn(keys [][]byte, received time.Time) (t turn, errText
 func (s *schedule) endTurn(t *turn, r *reply) {
 	if !r.isUnavailable() && !bytes.HasPrefix(r.data, []byte("-UNKNOWN ")) {
 		s.outages.succeeded(t.keys, t.received)
-	} else if now := time.Now(); now.Sub(t.began) > s.outages.timeout/2 {
+		return
+	}
+	if r.tooBusy {
+		s.conn.server.cfg.Service.NoteOverloaded()
+	}
+	if now := time.Now(); now.Sub(t.began) > s.outages.timeout/2 {
 		s.outages.timedOut(t.keys, t.received, now)
 	}
 }

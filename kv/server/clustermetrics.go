@@ -120,7 +120,7 @@ func (s *Server) registerNode() {
 	})
 	info.Set(1)
 	s.registry.MustRegister(
-		info, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts},
+		info, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, problemCollector{s},
 		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},
 	)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -141,7 +142,25 @@ func clientMemory(protocol string, bytes func() int64) prometheus.Collector {
 // of the log.
 type timedHost struct {
 	*osio.Loop
-	seconds [env.NumLanes]prometheus.Observer
+	lanes [env.NumLanes]laneTimer
+}
+
+// laneTimer measures the jobs of one lane.
+type laneTimer struct {
+	seconds prometheus.Observer
+	// running is the job in progress, or nil.
+	running atomic.Pointer[timedJob]
+}
+
+// age returns the seconds for which the oldest job on the lanes of a kind has run. A job that hangs
+// never shows in the histogram.
+func (h *timedHost) age(kind env.Lane) (seconds float64) {
+	for i := range h.lanes {
+		if j := h.lanes[i].running.Load(); j != nil && env.Lane(i).Kind() == kind {
+			seconds = max(seconds, time.Since(j.began).Seconds())
+		}
+	}
+	return seconds
 }
 
 func newTimedHost(loop *osio.Loop, reg prometheus.Registerer) *timedHost {
@@ -152,21 +171,29 @@ func newTimedHost(loop *osio.Loop, reg prometheus.Registerer) *timedHost {
 	}, []string{"lane"})
 	reg.MustRegister(seconds)
 	h := &timedHost{Loop: loop}
-	for i := range h.seconds {
-		h.seconds[i] = seconds.WithLabelValues(env.Lane(i).String())
+	for i := range h.lanes {
+		lane := env.Lane(i)
+		h.lanes[i].seconds = seconds.WithLabelValues(lane.String())
+		if lane != lane.Kind() {
+			continue // All apply lanes share one gauge.
+		}
+		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "holdfast_job_age_seconds", ConstLabels: prometheus.Labels{"lane": lane.String()},
+			Help: "Time for which the current job of a lane has been running, or 0 if the lane is idle.",
+		}, func() float64 { return h.age(lane) }))
 	}
 	return h
 }
 
 // Submit implements env.Executor.
 func (h *timedHost) Submit(lane env.Lane, job env.Job) {
-	h.Loop.Submit(lane, &timedJob{Job: job, seconds: h.seconds[lane]})
+	h.Loop.Submit(lane, &timedJob{Job: job, lane: &h.lanes[lane]})
 }
 
 // startSampling starts to take samples of the metrics of clients' requests and log commits.
 func (s *Server) startSampling(m *service.Metrics) {
 	s.recent = newSamples(sampleSources{
-		responses: m.Responses(), latencies: m.Latencies(), commits: s.host.seconds[env.LaneWAL].(prometheus.Histogram),
+		responses: m.Responses(), latencies: m.Latencies(), commits: s.host.lanes[env.LaneWAL].seconds.(prometheus.Histogram),
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	s.endRecent = cancel
@@ -176,14 +203,17 @@ func (s *Server) startSampling(m *service.Metrics) {
 
 type timedJob struct {
 	env.Job
-	seconds prometheus.Observer
+	lane  *laneTimer
+	began time.Time
 }
 
 // Run implements env.Job.
 func (j *timedJob) Run() {
-	begin := time.Now()
+	j.began = time.Now()
+	j.lane.running.Store(j)
 	j.Job.Run()
-	j.seconds.Observe(time.Since(begin).Seconds())
+	j.lane.running.Store(nil)
+	j.lane.seconds.Observe(time.Since(j.began).Seconds())
 }
 
 var (

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,6 +26,8 @@ type probes struct {
 	beat time.Time
 	// waitsFor is what the node was waiting for at that time in order to become ready.
 	waitsFor string
+	// stall is why the node is stalled, or "".
+	stall string
 	// ended is why the node has stopped serving, or "" while it serves.
 	ended string
 }
@@ -50,6 +53,12 @@ func (p *probes) note(waitsFor string) {
 	p.beat, p.waitsFor = time.Now(), waitsFor
 }
 
+func (p *probes) noteStall(why string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stall = why
+}
+
 // end records that the node has stopped serving, and why.
 func (p *probes) end(why string) {
 	p.mu.Lock()
@@ -69,7 +78,7 @@ func (p *probes) unready() string {
 	case p.beat.IsZero():
 		return "the node is opening its data"
 	}
-	return p.waitsFor
+	return cmp.Or(p.stall, p.waitsFor)
 }
 
 // hung describes how long the event loop has been unresponsive, or returns "" if it is responsive.

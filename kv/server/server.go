@@ -316,6 +316,7 @@ func (s *Server) serve() {
 	})
 	s.probes.watch(s)
 	s.watchIsolation()
+	s.watchProblems()
 	s.serveEtcd(metrics)
 }
 

@@ -14,8 +14,9 @@ import (
 // maxGrace bounds how long Stop waits for clients to receive their responses.
 const maxGrace = 5 * time.Second
 
-// maxHandOver bounds how long Stop waits for other nodes to take over the leadership.
-const maxHandOver = 2 * time.Second
+// maxHandOver bounds how long Stop waits for other nodes to take over the leadership. The node
+// gives up much earlier, unless disks or links are slow.
+const maxHandOver = 4 * time.Second
 
 // leadershipHolder is a node that can give up its leadership. HandOver is called on the loop. It
 // calls done there when the node no longer leads any group, or cannot transfer the remaining ones.

@@ -57,6 +57,9 @@ var (
 		"or check with `holdfast status` that a majority of the nodes is up")
 )
 
+// ErrTooBusy means that a call has waited too long for its turn.
+var ErrTooBusy = Errorf(Overloaded, "the cluster is too busy to serve the call in time: retry later")
+
 // Errorf returns an Error with a formatted message.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
@@ -99,6 +102,8 @@ func Classify(err, cause error) *Error {
 		return &Error{Code: Unknown, Message: describe(err, cause)}
 	case errors.Is(err, client.ErrInvalid):
 		return invalid(err)
+	case errors.Is(err, client.ErrOverloaded) && errors.Is(err, context.DeadlineExceeded):
+		return ErrTooBusy
 	case errors.Is(err, client.ErrOverloaded):
 		return ErrOverloaded
 	case fromClient, cause != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

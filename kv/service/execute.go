@@ -89,7 +89,11 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 			return x.Result
 		}
 		cause := context.Cause(ctx)
-		failure = new(*Classify(err, cause))
+		outcome := Classify(err, cause)
+		if outcome == ErrTooBusy {
+			s.NoteOverloaded()
+		}
+		failure = new(*outcome)
 		failure.CutOff = errors.Is(cause, ErrCutOff)
 		return Result{Code: failure.ResponseCode()}
 	})

@@ -50,6 +50,7 @@ type Service struct {
 	lists, rangeDeletes, lockCalls chan struct{}
 	late                           lateParts
 	isolation                      isolation
+	problems
 
 	// stopping ends the calls that wait, and closed ends all work.
 	stopping, closed context.Context

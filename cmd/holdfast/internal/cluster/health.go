@@ -69,6 +69,9 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 		if r.Status != nil {
 			replies[r.Status.Node] = true
 		}
+		if n := p.node(r.Status.GetNode()); n != nil {
+			n.Problems = nodestatus.Problems(r.Status)
+		}
 	}
 	for i := range p.Groups {
 		g := &p.Groups[i]

@@ -175,6 +175,8 @@ func (n *PlacedNode) row() NodeRow {
 	switch {
 	case n.troubled():
 		out.Level = LevelBad
+	case len(n.Problems) > 0:
+		out.Level = LevelWarning
 	case n.State != stateUp:
 		out.Level = LevelBusy
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -34,8 +35,10 @@ type PlacedNode struct {
 	State string `json:"state"`
 	// Health is "ok" or the node's problem; see assess.
 	Health string `json:"health,omitempty"`
-	Weight uint32 `json:"weight"`
-	Zone   string `json:"zone,omitempty"`
+	// Problems says why the node reports to be stalled, slow or overloaded.
+	Problems []nodestatus.Problem `json:"problems,omitempty"`
+	Weight   uint32               `json:"weight"`
+	Zone     string               `json:"zone,omitempty"`
 	// Wanted, Held and Leads count the partitions that the node should hold, holds and leads.
 	Wanted uint32  `json:"wanted"`
 	Held   *uint32 `json:"held,omitempty"`
@@ -156,6 +159,8 @@ func (n *PlacedNode) shown() string {
 		word = healthSilent
 	case n.Health != "" && n.Health != healthOK:
 		word = n.Health
+	case len(n.Problems) > 0 && n.State != stateRemoved:
+		word = n.Problems[0].State
 	default:
 		return n.State
 	}

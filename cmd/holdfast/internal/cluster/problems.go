@@ -59,6 +59,18 @@ func (p *Placement) problems() []Problem {
 	return out
 }
 
+// stalledOrOverloaded lists the nodes that report to be so.
+func stalledOrOverloaded(reports []nodestatus.Report) (out []Problem) {
+	for _, r := range reports {
+		for _, p := range nodestatus.Problems(r.Status) {
+			if !p.IsWarning() {
+				out = append(out, Problem{p.String(), p.Fix()})
+			}
+		}
+	}
+	return out
+}
+
 const unfinishedRestore = "a restore has not finished, so clients are rejected: wait for `holdfast backup restore`, or repeat it if it was interrupted"
 
 // restoring reports whether a restore has begun and not ended. Only leaders count, because a

@@ -32,7 +32,7 @@ type Members struct {
 	Settled bool `json:"settled"`
 	// Problems lists what to fix, apart from the states of the members.
 	Problems []string `json:"problems,omitempty"`
-	// Warnings lists security problems.
+	// Warnings lists slow nodes and security problems.
 	Warnings []string `json:"warnings,omitempty"`
 	// TransferringTo is the node that leadership is being transferred to.
 	TransferringTo uint64   `json:"transferring_to,omitempty"`
@@ -100,6 +100,7 @@ func members(reports []nodestatus.Report) (*Members, error) {
 			"a majority of the voters must be up and connected; `holdfast status` shows each node")
 	}
 	m := describe(leader, alive)
+	m.Problems = append(m.Problems, texts(stalledOrOverloaded(reports))...)
 	if restoring(reports) {
 		m.Problems = append(m.Problems, unfinishedRestore)
 	}

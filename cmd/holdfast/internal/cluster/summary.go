@@ -27,7 +27,7 @@ type Summary struct {
 	Problems []string `json:"problems"`
 	// found has the same problems together with their fixes.
 	found []Problem
-	// Warnings lists security problems, which do not keep the cluster from working.
+	// Warnings lists slow nodes and security problems, which do not keep the cluster from working.
 	Warnings []string `json:"warnings,omitempty"`
 	// Spare is set if any one node can stop without a partition becoming unavailable.
 	Spare    bool         `json:"spare"`
@@ -57,6 +57,7 @@ func summarize(p *Placement, reports []nodestatus.Report) *Summary {
 			out.found = append(out.found, Problem{fmt.Sprintf("node %d: %s", r.Status.Node, x.Text), x.Fix})
 		}
 	}
+	out.found = append(out.found, stalledOrOverloaded(reports)...)
 	out.found = append(out.found, problems...)
 	out.Problems = texts(out.found)
 	out.Warnings = nodestatus.Warnings(reports, time.Now())

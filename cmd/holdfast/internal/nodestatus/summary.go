@@ -30,6 +30,8 @@ type Node struct {
 	// Health is "damaged" or "rejoining" if the node's data cannot be used; HealthReason says why.
 	Health       string `json:"health,omitempty"`
 	HealthReason string `json:"health_reason,omitempty"`
+	// Problems says why the node is stalled, slow or overloaded.
+	Problems []Problem `json:"problems,omitempty"`
 	// TableVersion is the version of the node's partition table, 0 if it has none yet; Refused says
 	// why the cluster rejects the node.
 	Sharded      bool   `json:"sharded,omitempty"`
@@ -76,6 +78,7 @@ func (r Report) Summary() Node {
 		n.Health, n.HealthReason = strings.ToLower(s.Health.String()), s.HealthReason
 	}
 	n.Sharded, n.TableVersion, n.Refused = s.Sharded, s.TableVersion, RejectionText(s.Refused)
+	n.Problems = Problems(s)
 	n.Level, n.MaxLevel = s.Level, s.MaxLevel
 	for _, l := range r.Lagging {
 		if l.Silent {

@@ -90,6 +90,8 @@ func (n *Node) state() (state, why string) {
 		return "joining", "waiting to hear from the other nodes of its cluster"
 	case n.Unreachable > 0:
 		return "unreachable", "leaders do not hear from it: check its address and the network"
+	case len(n.Problems) > 0:
+		return n.Problems[0].State, n.Problems[0].Message
 	case n.Behind > 0:
 		return "behind", "catching up"
 	}

@@ -15,11 +15,16 @@ import (
 // cluster often all expire on the same day.
 const RenewBefore = 60 * 24 * time.Hour
 
-// Warnings returns the security problems of a cluster that otherwise works: nodes that accept
-// unauthenticated clients, and certificates that expire soon.
+// Warnings returns the problems of a cluster that otherwise works: nodes that accept
+// unauthenticated clients, slow nodes, and certificates that expire soon.
 func Warnings(reports []Report, now time.Time) []string {
 	var exposed, optional, out []string
 	for _, r := range reports {
+		for _, p := range Problems(r.Status) {
+			if p.IsWarning() {
+				out = append(out, p.String())
+			}
+		}
 		s := r.Status.GetSecurity()
 		if s == nil {
 			continue

@@ -59,6 +59,8 @@ func doing(s *kvpb.NodeStatus) string {
 		return "waiting for other nodes: a majority of the initial nodes, or one of --join, must be up"
 	case !s.Sharded && replicas == 0:
 		return "waiting to be added to the cluster"
+	case len(s.Problems) > 0:
+		return s.Problems[0].State + ": " + s.Problems[0].Message
 	case leaderless > 0:
 		return fmt.Sprintf("waiting for a leader of %d of its %s", leaderless, plural.Of(replicas, "replica"))
 	}
