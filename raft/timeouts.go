@@ -19,6 +19,9 @@ const (
 	// maxAllowance bounds, in election timeouts, the time that is added for a slow disk, and the
 	// time that is added for a slow network.
 	maxAllowance = 10
+	// transferGrace is how many more election timeouts the target of a transfer waits for its votes.
+	// It has had no pre-vote from which to learn the round trip. If it fails, the others campaign.
+	transferGrace = 5
 )
 
 // SetWriteLatency tells the core how long a write of the log currently takes. Elections and

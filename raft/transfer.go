@@ -159,4 +159,5 @@ func (r *Raft) onTimeoutNow(m *Message) {
 	}
 	r.becomeCandidate()
 	r.election.transfer = true
+	r.election.deadline += transferGrace * r.cfg.ElectionTimeout
 }

@@ -25,18 +25,24 @@ type Shedder struct {
 
 // Sheds reports whether a request that is next in the queue must be rejected.
 func (s *Shedder) Sheds(now, arrived, deadline env.Instant) bool {
+	switch timeout := deadline.Sub(arrived); {
+	case now >= deadline:
+		s.Expired(now, timeout)
+	case now >= s.until || timeout/2 > s.expired || now.Sub(arrived) < timeout/2:
+		return false
+	default:
+		s.until = now.Add(shedFor)
+	}
+	return true
+}
+
+// Expired records that a request with this timeout has missed its deadline.
+func (s *Shedder) Expired(now env.Instant, timeout time.Duration) {
 	if now >= s.until {
 		s.expired = 0
 	}
-	timeout := deadline.Sub(arrived)
-	switch {
-	case now >= deadline:
-		s.expired = max(s.expired, timeout)
-	case timeout/2 > s.expired || now.Sub(arrived) < timeout/2:
-		return false
-	}
+	s.expired = max(s.expired, timeout)
 	s.until = now.Add(shedFor)
-	return true
 }
 
 // TimeoutMs converts a remaining time to kvpb.Request.TimeoutMs, in which 0 would mean none.

@@ -24,15 +24,19 @@ const (
 	probeEvery = 16
 )
 
-// Sample describes a request that has completed.
+// Sample is a request whose latency is being measured. The zero value is none.
 type Sample struct {
-	// Started is when the request was started.
-	Started env.Instant
-	// InFlight is the cost of all requests that were in flight then, including its own. Alone is set
-	// if there was no other.
-	InFlight int
-	Alone    bool
+	started env.Instant
+	// inFlight is the cost of all requests that were in flight at the start, including its own.
+	// Work on those began no earlier than busySince.
+	inFlight  int
+	busySince env.Instant
+	// alone is set if there was no other request.
+	alone bool
 }
+
+// Valid reports whether s comes from Window.Sample.
+func (s *Sample) Valid() bool { return s.inFlight > 0 }
 
 // Window limits the cost of the requests in flight (FLOW-1). Costs are in bytes. The zero value is
 // ready for use.
@@ -41,8 +45,10 @@ type Window struct {
 	limitAt env.Instant
 	// base is the latency of a request that waits for no other, and latency that of the last sample.
 	base, latency time.Duration
-	probing       bool
-	nextProbe     env.Instant
+	// busySince is when a sample last completed, or when work began after an idle time.
+	busySince env.Instant
+	probing   bool
+	nextProbe env.Instant
 }
 
 // Limit returns the cost that may be in flight. One request is always allowed.
@@ -53,14 +59,26 @@ func (w *Window) Limit() int {
 	return max(w.limit, MinWindow)
 }
 
-// Observe adapts the limit to a sample. backlogged says whether requests are waiting for room.
+// Sample begins to measure the last request of a batch that has just started. inFlight is the cost
+// of all requests in flight, and wasIdle says whether there was none before the batch.
+func (w *Window) Sample(now env.Instant, cost, inFlight int, wasIdle bool) Sample {
+	if wasIdle {
+		w.busySince = now
+	}
+	return Sample{started: now, inFlight: inFlight, busySince: w.busySince, alone: inFlight == cost}
+}
+
+// Observe adapts the limit to a completed sample. backlogged says whether requests are waiting for room.
 func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
-	w.latency = now.Sub(s.Started)
-	if s.Alone || w.latency < w.base {
+	w.latency = now.Sub(s.started)
+	if s.alone || w.latency < w.base {
 		w.base = w.latency
 	}
-	estimate := Scale(s.InFlight, w.latency, w.target())
-	saturated := w.latency > w.target()*2/3 && !s.Alone
+	// Requests complete in batches. The latency of one that arrived just before the end of a long
+	// batch would overstate the rate.
+	estimate := Scale(s.inFlight, now.Sub(s.busySince), w.target())
+	w.busySince = now
+	saturated := w.latency > w.target()*2/3 && !s.alone
 	if saturated || estimate > w.limit || !w.probing && now.Sub(w.limitAt) > keepLimitFor {
 		w.limit = estimate
 		w.limitAt = now
@@ -69,7 +87,7 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	// A high latency may come from the load, or from a disk or link that has become slow. Only a
 	// request that runs alone can tell.
 	switch {
-	case s.Alone || !backlogged:
+	case s.alone || !backlogged:
 		w.probing = false
 	case saturated && now >= w.nextProbe:
 		w.probing = true

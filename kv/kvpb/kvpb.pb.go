@@ -161,21 +161,25 @@ const (
 	// WAITED_TOO_LONG, with OVERLOADED, means that the request has used up too much of its timeout_ms
 	// in a queue. A retry within the same deadline would fare no better.
 	Reason_WAITED_TOO_LONG Reason = 9
+	// ALREADY_QUEUED, with OVERLOADED, rejects a resent read whose earlier copy is probably waiting
+	// for its turn.
+	Reason_ALREADY_QUEUED Reason = 10
 )
 
 // Enum value maps for Reason.
 var (
 	Reason_name = map[int32]string{
-		0: "REASON_UNSPECIFIED",
-		1: "KEY_IN_OTHER_PARTITION",
-		2: "NO_SUCH_PARTITION",
-		3: "UNSUPPORTED_REQUEST",
-		4: "UNSUPPORTED_METHOD",
-		5: "METHOD_NOT_PERMITTED",
-		6: "OTHER_RESTORE",
-		7: "UNSUPPORTED_RESTORE_OP",
-		8: "FEATURE_LEVEL_TOO_LOW",
-		9: "WAITED_TOO_LONG",
+		0:  "REASON_UNSPECIFIED",
+		1:  "KEY_IN_OTHER_PARTITION",
+		2:  "NO_SUCH_PARTITION",
+		3:  "UNSUPPORTED_REQUEST",
+		4:  "UNSUPPORTED_METHOD",
+		5:  "METHOD_NOT_PERMITTED",
+		6:  "OTHER_RESTORE",
+		7:  "UNSUPPORTED_RESTORE_OP",
+		8:  "FEATURE_LEVEL_TOO_LOW",
+		9:  "WAITED_TOO_LONG",
+		10: "ALREADY_QUEUED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -188,6 +192,7 @@ var (
 		"UNSUPPORTED_RESTORE_OP": 7,
 		"FEATURE_LEVEL_TOO_LOW":  8,
 		"WAITED_TOO_LONG":        9,
+		"ALREADY_QUEUED":         10,
 	}
 )
 
@@ -1246,7 +1251,9 @@ type Request struct {
 	// timeout_ms is how much longer the caller waits for the response. A busy node rejects the request
 	// with OVERLOADED instead of starting it too late. Without a timeout, a request waits for its turn
 	// for at most a second. Nodes of older versions ignore the field.
-	TimeoutMs     uint32 `protobuf:"varint,90,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	TimeoutMs uint32 `protobuf:"varint,90,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	// resent, for a read, says that the client still waits for this node's response to an earlier copy.
+	Resent        bool `protobuf:"varint,91,opt,name=resent,proto3" json:"resent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1538,6 +1545,13 @@ func (x *Request) GetTimeoutMs() uint32 {
 		return x.TimeoutMs
 	}
 	return 0
+}
+
+func (x *Request) GetResent() bool {
+	if x != nil {
+		return x.Resent
+	}
+	return false
 }
 
 type Response struct {
@@ -7195,7 +7209,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\x12\x14\n" +
-	"\x05count\x18\x06 \x01(\x04R\x05count\"\xd8\t\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\"\xf0\t\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -7244,7 +7258,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
 	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18Z \x01(\rR\ttimeoutMs\"\x8c\b\n" +
+	"timeout_ms\x18Z \x01(\rR\ttimeoutMs\x12\x16\n" +
+	"\x06resent\x18[ \x01(\bR\x06resent\"\x8c\b\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -7745,7 +7760,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\xfd\x01\n" +
+	"\aABORTED\x10\x14*\x91\x02\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -7756,7 +7771,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
 	"\x16UNSUPPORTED_RESTORE_OP\x10\a\x12\x19\n" +
 	"\x15FEATURE_LEVEL_TOO_LOW\x10\b\x12\x13\n" +
-	"\x0fWAITED_TOO_LONG\x10\t*\xab\x03\n" +
+	"\x0fWAITED_TOO_LONG\x10\t\x12\x12\n" +
+	"\x0eALREADY_QUEUED\x10\n" +
+	"*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +

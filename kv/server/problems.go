@@ -68,8 +68,8 @@ var (
 		"1 while this node is stalled, slow or overloaded for this cause, and otherwise 0.", []string{"state", "cause"}, nil)
 	shedDesc = prometheus.NewDesc("holdfast_requests_shed_total",
 		"Requests that were rejected because they had waited too long for their turn.", nil, nil)
-	retriesDesc = prometheus.NewDesc("holdfast_write_retries_total",
-		"Writes that a client sent again before this node had responded. They share the response to the first copy.", nil, nil)
+	retriesDesc = prometheus.NewDesc("holdfast_request_retries_total",
+		"Requests that a client sent again before this node had responded, and that were not executed again.", nil, nil)
 	electionsDesc = prometheus.NewDesc("holdfast_elections_total",
 		"New Raft terms that the replicas on this node have entered, including those of leadership transfers.", nil, nil)
 )

@@ -29,6 +29,7 @@ type Core struct {
 	identity  identity
 	sessions  sessions
 	pacer     pacer
+	fanOut    fanOutLimit
 	splitter  splitter
 	lister    lister
 
@@ -69,6 +70,7 @@ func New(cfg Config, now env.Instant) *Core {
 		cfg: config, table: table, groups: groups, inFlight: &ops.lists[inFlight], out: out,
 		all: configuredEndpoints(config), idleAt: env.Never,
 	}
+	c.writes = writeWindow{limit: initialWriteBytes}
 	c.windows = sendWindows{cfg: config, endpoints: endpoints}
 	c.router = router{routes: &c.routes, groups: groups, endpoints: endpoints, maxBatch: c.cfg.maxPart(), next: start, nextForTable: start}
 	c.identity = identity{cfg: config, routes: &c.routes, endpoints: endpoints, ops: ops, out: out, handler: c, failAt: env.Never}
@@ -272,7 +274,7 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 	if o.cur.id != 0 {
 		c.endpoints.suspect(now, o)
 		if reason == ReasonDeadline {
-			c.writes.observe(o, now.Sub(o.cur.sent))
+			c.expiredInFlight(now, o)
 		}
 	}
 	outcome := Failed
@@ -287,6 +289,9 @@ func (c *Core) finish(o *op, done Completion) {
 	c.sessions.releaseSequence(o)
 	c.releaseWrite(o)
 	c.ops.deactivate(o)
+	if o.fansOut {
+		c.fanOut.release(done.Outcome)
+	}
 	if o.spec.Kind == Watch {
 		c.ops.watches--
 	}

@@ -22,7 +22,9 @@ func (c *Core) route(now env.Instant, o *op) {
 	case Scan:
 		o.group, invalid = c.router.scanGroup(now, o)
 	case List:
-		c.lister.start(o)
+		if c.admitFanOut(now, o) {
+			c.lister.start(o)
+		}
 		return
 	case Watch:
 		if o.spec.Watch.Partition < 0 {
@@ -41,7 +43,9 @@ func (c *Core) route(now env.Instant, o *op) {
 	case invalid != "":
 		c.giveUp(now, o, ReasonInvalid, invalid)
 	case o.group == nil:
-		c.splitter.split(now, o)
+		if c.admitFanOut(now, o) {
+			c.splitter.split(now, o)
+		}
 	default:
 		c.dispatch(now, o)
 	}
@@ -107,6 +111,7 @@ func (c *Core) send(now env.Instant, o *op, ep int) {
 	req := o.request(c.routes.cluster)
 	if !o.internal() {
 		req.TimeoutMs = flow.TimeoutMs(o.giveUpAt().Sub(now))
+		req.Resent = o.read && !o.txn && !o.waitsOnNode() && c.pendingAt(o, ep) != 0
 	}
 	c.out.Sends = append(c.out.Sends, Send{Endpoint: ep, Request: req})
 }

@@ -86,6 +86,7 @@
 //	sessions     opens, refreshes and closes sessions
 //	sendWindows  limits the bytes of large writes in flight to each endpoint
 //	pacer        holds large writes until they can be sent
+//	fanOutLimit  limits the operations with parts while the cluster is overloaded
 //	splitter     divides multi-key operations into parts and combines their results
 //	lister       reads, validates and merges the parts of a List
 //	identity     detects nodes of another cluster
@@ -205,4 +206,6 @@
 //	CORE-43 Each request carries the remaining time of its operation. The writes in flight are
 //	        limited to what completes in a fraction of that time, and an operation that has waited
 //	        too long in the client is not sent (FLOW-2).
+//	CORE-44 While nodes shed the parts of operations, the client limits the number of operations
+//	        with parts, and fails the others at once.
 package core

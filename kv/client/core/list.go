@@ -140,6 +140,7 @@ func (l *lister) startPart(now env.Instant, parent *op) {
 	run := parent.list
 	o := l.ops.newOp(rolePart)
 	o.spec, o.read, o.deadline, o.parent = Op{Kind: List}, true, parent.deadline, parent
+	o.submitted = now
 	switch run.phase {
 	case listReading:
 		if !run.counted {

@@ -83,6 +83,8 @@ type op struct {
 	// list is set in a List, and listCall in its parts, which have a parent too.
 	list     *listRun
 	listCall *listCall
+	// fansOut is set in an operation that counts against the fanOutLimit.
+	fansOut bool
 	// pageStart is where the page of a scan starts.
 	pageStart *position
 	// txn is set for a transaction that spans partitions. group is then its coordinator partition.

@@ -72,5 +72,15 @@ func (c *Core) expireOverdue(now env.Instant, g *group) {
 	}
 }
 
+// pendingAt returns the ID of an earlier attempt to which the endpoint can still respond, or 0.
+func (c *Core) pendingAt(o *op, ep int) uint64 {
+	for _, a := range o.earlier {
+		if a.ep == ep && a.id>>slotBits > c.endpoints.all[ep].connectedAt {
+			return a.id
+		}
+	}
+	return 0
+}
+
 // waitsOnNode reports whether the node holds on to the request on purpose.
 func (o *op) waitsOnNode() bool { return o.spec.Kind == Watch || o.spec.keyspaceWait() > 0 }

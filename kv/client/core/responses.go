@@ -52,7 +52,7 @@ func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Respons
 	if current {
 		c.windows.observe(ep, o.largeBytes, now.Sub(a.sent), resp.Code)
 	}
-	if !o.waitsOnNode() {
+	if !o.waitsOnNode() && resp.Reason != kvpb.Reason_ALREADY_QUEUED {
 		c.endpoints.all[ep].latency = now.Sub(a.sent)
 	}
 	if resp.Code == kvpb.Code_OK || resp.Code == kvpb.Code_CONDITION_FAILED {
@@ -215,11 +215,23 @@ func (c *Core) rejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a a
 		}
 		c.giveUp(now, o, ReasonTooOld, resp.Message)
 	default: // OVERLOADED, WINDOW_FULL: the right endpoint at the wrong time
-		if resp.Reason == kvpb.Reason_WAITED_TOO_LONG && !o.internal() {
-			o.rejection = resp.Reason
-			c.giveUp(now, o, ReasonDeadline, resp.Message)
-			return
+		c.tooBusy(now, o, ep, resp)
+	}
+}
+
+// tooBusy handles a rejection by an endpoint that could serve the operation with less load.
+func (c *Core) tooBusy(now env.Instant, o *op, ep int, resp *kvpb.Response) {
+	switch pending := c.pendingAt(o, ep); {
+	case resp.Reason == kvpb.Reason_WAITED_TOO_LONG && !o.internal():
+		if o.parent != nil {
+			c.fanOut.noteShed(now, o.parent)
 		}
+		o.rejection = resp.Reason
+		c.giveUp(now, o, ReasonDeadline, resp.Message)
+	case resp.Reason == kvpb.Reason_ALREADY_QUEUED && pending != 0 && !o.internal():
+		o.cur, _, _ = o.takeAttempt(pending)
+		c.keepWaiting(now, o)
+	default:
 		c.backOff(now, o, false)
 	}
 }

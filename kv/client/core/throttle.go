@@ -11,9 +11,10 @@ import (
 const (
 	// minWriteBytes and maxWriteBytes are the bounds of writeWindow.limit. The upper one is half of
 	// what a node accepts from one stream, so that renewals do not have to wait for room there.
-	minWriteBytes, maxWriteBytes = 256 << 10, 8 << 20
+	minWriteBytes, maxWriteBytes = 32 << 10, 8 << 20
+	initialWriteBytes            = 256 << 10
 	// maxWriteLatency bounds the latency that a writeWindow aims at.
-	maxWriteLatency = time.Second
+	maxWriteLatency = 1500 * time.Millisecond
 )
 
 // writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
@@ -24,8 +25,7 @@ type writeWindow struct{ limit, used int }
 // hasRoom reports whether a group, which is one of so many, may send another write. Each group can
 // use its share, so that one without a leader does not stop the others.
 func (w *writeWindow) hasRoom(g *group, groups int) bool {
-	limit := max(w.limit, minWriteBytes)
-	return w.used < limit || g.writeBytes <= limit/groups
+	return w.used < w.limit || g.writeBytes <= w.limit/groups
 }
 
 // charge counts a write until it is released.
@@ -50,7 +50,17 @@ func (w *writeWindow) observe(o *op, latency time.Duration) {
 	// A window that was hardly used says little about the capacity.
 	if o.windowUsed >= minWriteBytes/2 && o.smallBytes > 0 {
 		target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
-		w.limit = min(flow.Scale(o.windowUsed, latency, target), maxWriteBytes)
+		w.limit = min(max(flow.Scale(o.windowUsed, latency, target), minWriteBytes), maxWriteBytes)
+	}
+}
+
+// expiredInFlight handles an operation whose deadline has passed without a response. That frees its
+// place for the next one, although its request may still be on the way, so the throttled operations
+// would otherwise all be sent, and all too late.
+func (c *Core) expiredInFlight(now env.Instant, o *op) {
+	c.shedder.Expired(now, o.deadline.Sub(o.submitted))
+	if o.windowUsed >= minWriteBytes/2 {
+		c.writes.limit = min(c.writes.limit, max(o.windowUsed/2, minWriteBytes))
 	}
 }
 

@@ -31,8 +31,10 @@ type backlog struct {
 	// started is the cost of the requests that were started and have no response yet, and waiting is
 	// that of the others.
 	started, waiting int
-	// newest is the last request that was started in this turn.
-	newest *request
+	// newest is the last request that was started in this turn. wasIdle is set if none was in flight
+	// before this turn.
+	newest  *request
+	wasIdle bool
 	// finishedSome is set if a request has finished since the last turn.
 	finishedSome bool
 	// blockedAt is when the started requests count as blocked, unless one of them finishes.
@@ -102,6 +104,7 @@ func (p *backlogQueue) tryStart(q *request, window int) bool {
 	if allowed := min(window, b.maxStarted); b.started+q.cost > allowed && !p.mayExceed(q, allowed) {
 		return false
 	}
+	b.wasIdle = b.wasIdle || b.started == 0
 	q.startedBy = p
 	p.started += q.cost
 	b.started += q.cost
@@ -128,7 +131,7 @@ func (p *backlogQueue) finished(q *request, executed bool) {
 	p.started -= q.cost
 	b.started -= q.cost
 	b.finishedSome = true
-	if q.sample.InFlight > 0 && executed {
+	if q.sample.Valid() && executed {
 		b.window.Observe(b.Host.Now(), q.sample, b.waiting > 0)
 	}
 }
@@ -221,7 +224,8 @@ func (p *backlogQueue) removeFirst() {
 // with all the others. It returns when turn has work to do.
 func (b *backlog) endTurn(now env.Instant) env.Instant {
 	if q := b.newest; q != nil {
-		q.sample = flow.Sample{Started: now, InFlight: b.started, Alone: b.started == q.cost}
+		q.sample = b.window.Sample(now, q.cost, b.started, b.wasIdle)
+		b.wasIdle = false
 		b.newest = nil
 	}
 	switch {

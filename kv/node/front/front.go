@@ -146,10 +146,12 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 		q.rejectInvalid(err)
 		return
 	}
-	if req.Seq != 0 && req.Session != 0 && len(req.Ops) > 0 && kind.command != nil && f.retries.join(q) {
-		return
+	switch {
+	case req.Resent && f.rejectResentRead(q):
+	case req.Seq != 0 && req.Session != 0 && len(req.Ops) > 0 && kind.command != nil && f.retries.join(q):
+	default:
+		kind.handle(f, q)
 	}
-	kind.handle(f, q)
 }
 
 // BeforeGroups grants reservations, starts the requests whose turn has come,

@@ -94,6 +94,7 @@ func (l *largeWrites) admit(now env.Instant) {
 		allowed = l.cfg.Large.Alone
 	}
 	allowed = min(allowed, l.window.Limit())
+	wasIdle := l.admittedBytes == 0
 	var newest *request
 	n := 0
 	for _, q := range l.waiting {
@@ -112,7 +113,7 @@ func (l *largeWrites) admit(now env.Instant) {
 	}
 	l.waiting = slices.Delete(l.waiting, 0, n)
 	if newest != nil {
-		newest.sample = flow.Sample{Started: now, InFlight: l.admittedBytes, Alone: l.admittedBytes == newest.size}
+		newest.sample = l.window.Sample(now, newest.size, l.admittedBytes, wasIdle)
 	}
 }
 
@@ -154,7 +155,7 @@ func (l *largeWrites) finished(q *request, executed bool) {
 	l.admittedBytes -= q.size
 	q.admittedBy = nil
 	now := l.Host.Now()
-	if q.sample.InFlight > 0 && executed {
+	if q.sample.Valid() && executed {
 		l.window.Observe(now, q.sample, len(l.waiting) > 0)
 	}
 	if l.admittedBytes == 0 {

@@ -24,7 +24,7 @@ const (
 type Counters struct {
 	// Shed counts the requests that were rejected because they had waited too long.
 	Shed uint64
-	// Retries counts the writes that arrived again before they had a response.
+	// Retries counts the requests that arrived again before they had a response.
 	Retries uint64
 }
 

@@ -52,7 +52,8 @@ func (l *rangeLane) enqueue(q *request, r longRead) {
 		r.release()
 		return
 	}
-	q.startTimeout()
+	// The read may have waited in a backlog already. This queue gets a share of the remaining time.
+	q.arrived = l.Host.Now()
 	at := sort.Search(len(l.waiting), func(i int) bool { return l.waiting[i].request.deadline > q.deadline })
 	l.waiting = slices.Insert(l.waiting, at, queuedRead{r, q})
 }

@@ -2,6 +2,7 @@ package front
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -84,6 +85,20 @@ func shareResponse(r *kvpb.Response) *kvpb.Response {
 		Index: r.Index, Session: r.Session, Results: r.Results, LockPlace: r.LockPlace,
 		LeaderNode: r.LeaderNode, LeaderAddress: r.LeaderAddress, TableVersion: r.TableVersion,
 	}
+}
+
+// rejectResentRead rejects the copy of a read while reads wait for their turn, and reports whether
+// it has. Reads have no sequence numbers by which they could be joined.
+func (f *Front) rejectResentRead(q *request) bool {
+	if f.reads.waiting+f.staleReads.waiting+len(f.ranges.lane.waiting) == 0 && !f.ranges.lane.reading {
+		return false
+	}
+	f.retries.count++
+	q.respond(&kvpb.Response{
+		Code: kvpb.Code_OVERLOADED, Reason: kvpb.Reason_ALREADY_QUEUED,
+		Message: fmt.Sprintf("node %d is overloaded: the read is waiting for its turn", f.cfg.ID),
+	})
+	return true
 }
 
 // most returns the highest number of copies that wait for one write.
