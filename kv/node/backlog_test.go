@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/flow"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -56,4 +59,29 @@ func TestWritesInTheBacklogGetTruthfulResponses(t *testing.T) {
 	r.turn()
 	r.n.Stop()
 	require.Equal(t, []kvpb.Code{kvpb.Code_OUTCOME_UNKNOWN, kvpb.Code_UNAVAILABLE, kvpb.Code_OVERLOADED}, codes([]*call{started, waiting, excess}))
+}
+
+// Goal: NODE-36, a write that expires in the backlog is not proposed, and the node says that it is
+// overloaded until the waits are short again.
+func TestExpiredWritesAreShedAndReported(t *testing.T) {
+	r := newRig(t, 1)
+	r.tickAfter(time.Second)
+	r.settle()
+	write := func(timeoutMs uint32) *call {
+		req := putting("k", strings.Repeat("v", flow.MinWindow))
+		req.TimeoutMs = timeoutMs
+		return r.call(req)
+	}
+	started, impatient, released, patient := write(100), write(500), write(0), write(5000)
+	r.turn()
+	r.now = r.now.Add(time.Second)
+	r.settle()
+
+	require.Equal(t, kvpb.Reason_WAITED_TOO_LONG, impatient.responses[0].Reason)
+	require.Equal(t, kvpb.Code_OVERLOADED, released.code())
+	require.Equal(t, started.responses[0].Index+1, patient.responses[0].Index)
+	require.EqualValues(t, 2, r.n.Counters().Shed)
+	require.Equal(t, "writes wait 1s for their turn", health.TooManyWrites.Find(r.n.Status().Problems).GetMessage())
+	r.now = r.now.Add(5 * time.Second)
+	require.Empty(t, r.n.Status().Problems)
 }

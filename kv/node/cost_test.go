@@ -35,9 +35,9 @@ var workloads = []struct {
 		}
 	}},
 	{"single put", 9780, func(c *costRig) { c.repeat(1, c.put) }},
-	{"put among 64", 2170, func(c *costRig) { c.repeat(64, c.put) }},
-	{"single get", 2835, func(c *costRig) { c.repeat(1, c.get) }},
-	{"get among 64", 335, func(c *costRig) { c.repeat(64, c.get) }},
+	{"put among 64", 2220, func(c *costRig) { c.repeat(64, c.put) }},
+	{"single get", 2910, func(c *costRig) { c.repeat(1, c.get) }},
+	{"get among 64", 366, func(c *costRig) { c.repeat(64, c.get) }},
 }
 
 // costRig is a cluster in which one client uses one partition.

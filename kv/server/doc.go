@@ -28,7 +28,8 @@
 //	       explicitly.
 //	SRV-10 /livez and /readyz respond from the beginning of Start to the end of Stop. /livez
 //	       succeeds unless the event loop has not responded for 10 s. /readyz begins to succeed
-//	       under the conditions of NODE-21, and fails again only when the node stops or has failed.
+//	       under the conditions of NODE-21, and fails again only while the node is stalled
+//	       (HEALTH-1), and when it stops or has failed.
 //	SRV-11 Redis clients are served only if Config asks for it. They need the same permissions as
 //	       gRPC clients. Without TLS they must be on the same machine, unless the node is
 //	       explicitly insecure. Stop replies to their commands before it stops anything else.

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/transfer"
 	"github.com/holdfastdb/holdfast/raft"
@@ -87,6 +88,7 @@ func FuzzDecode(f *testing.F) {
 	}))
 	f.Add(AppendLevelRequest(nil, 2))
 	f.Add(AppendReadiness(nil, Readiness{Store: 300, Supported: 2, Accepted: 1, Lowest: 1}))
+	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
 	f.Add(AppendLeaderChecks(nil, KindLeaderCheck, []LeaderCheck{{Group: 1, Generation: 0, Term: 2, Round: 300}, {Group: 2, Generation: 1, Term: 3, Round: 4}}))
 	f.Add([]byte{Version})
@@ -131,6 +133,8 @@ func reencode(d *Message) []byte {
 		return AppendLevelRequest(nil, d.Level)
 	case d.Kind == KindReadiness:
 		return AppendReadiness(nil, d.Readiness)
+	case d.Kind == KindProbe:
+		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:
 		return AppendTxn(nil, d.Txn)
 	case d.IsAck:

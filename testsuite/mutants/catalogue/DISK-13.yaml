@@ -10,3 +10,7 @@ edits:
     func: Raft.diskHangs
     old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > diskStallTimeouts*r.cfg.ElectionTimeout'
     new: 'return r.unfit || len(h) < 0'
+  - package: kv/health
+    func: Monitor.Update
+    old: 'max(m.writeLatency, engineWait)'
+    new: 'engineWait'

@@ -8,5 +8,5 @@ specification:
 edits:
   - package: kv/node/front
     func: reservations.admit
-    old: 'case v.Admit(w):'
-    new: 'case v.Admit(w), true:'
+    old: 'if v.Admit(w) {'
+    new: 'if v.Admit(w) || true {'

@@ -2,10 +2,12 @@ id: HF-01
 title: clients retry with a fixed timeout, so a slow cluster receives more copies of requests than it can process
 origin: own
 source: Holdfast, seed 692; the retry storms of overloaded services
-seeds: 10000
-oracles: [liveness]
+# The budget for resends and the nodes' joining of retries keep this bug from stopping a cluster.
+directed:
+  package: ./kv/client/core
+  run: TestAttemptTimeoutsDouble
 edits:
   - package: kv/client/core
     func: retryPolicy.attemptTimeout
-    old: 'timeout := min(initial<<min(doublings, maxDoublings), p.cfg.MaxAttemptTimeout)'
+    old: 'timeout := min(max(initial<<min(doublings, maxDoublings), 2*latency), p.cfg.MaxAttemptTimeout)'
     new: 'timeout := initial'

@@ -10,10 +10,11 @@ specification:
 edits:
   - package: kv/txn
     func: coordination.giveUp
-    old: 'w.WriteDropped(why)'
+    old: 'c.end().WriteDropped(why)'
     new: |
+      w := c.end()
       if why == replica.Unknown {
         w.Written(&machine.Result{Status: machine.StatusAborted})
-        continue
+        return
       }
       w.WriteDropped(why)

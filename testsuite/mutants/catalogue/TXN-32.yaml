@@ -10,10 +10,10 @@ specification:
 edits:
   - package: kv/txn
     func: decision.Written
-    old: 'w.Written(res)'
+    old: 'c.end().Written(res)'
     new: |
       told := *res
       if told.Status == machine.StatusConditionFailed && !slices.ContainsFunc(c.votes, func(v vote) bool { return !v.prepared }) {
         told.Status = machine.StatusOK
       }
-      w.Written(&told)
+      c.end().Written(&told)

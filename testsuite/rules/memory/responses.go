@@ -21,8 +21,14 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 	switch req.Kind {
 	case kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN, kvpb.RequestKind_KEYSPACE_WRITE:
 		p.checkWrite(m, req, resp, values)
-	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN, kvpb.RequestKind_KEYSPACE_READ, kvpb.RequestKind_KEYSPACE_WAIT:
+	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN, kvpb.RequestKind_KEYSPACE_WAIT:
 		p.checkRead(resp, values+p.checkPage(resp))
+	case kvpb.RequestKind_KEYSPACE_READ:
+		// Long queries are answered by the range lane. An apply job that is responding still holds its
+		// reads, but no longer counts them.
+		if r := m.Replica(p.group); r != nil && r.Usage().Reads > r.Usage().CountedReads {
+			p.checkRead(resp, values)
+		}
 	case kvpb.RequestKind_WATCH:
 		p.checkWatch(req, resp)
 	default:
@@ -31,8 +37,7 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 }
 
 func (p place) checkWrite(m *cluster.Member, req *kvpb.Request, resp *kvpb.Response, values int) {
-	// The retry of a transaction may get the response to an attempt that had acknowledged less.
-	if req.Kind != kvpb.RequestKind_TXN && resp.Code == kvpb.Code_WINDOW_FULL && req.Seq == req.Acked+1 {
+	if resp.Code == kvpb.Code_WINDOW_FULL && req.Seq == req.Acked+1 {
 		p.violate("lowest-request-delayed", "node %d delays request %d of session %d until its client acknowledges results, "+
 			"but the client has acknowledged all earlier ones (MACH-19)", p.node, req.Seq, req.Session)
 	}

@@ -133,3 +133,19 @@ func TestManyGroupsAreNamedByAFew(t *testing.T) {
 	require.Equal(t, "the metadata group and partitions 1, 2, 3, 4, 5, 6, 7, 8 and 2 more", p.in(placement.PhaseUnavailable))
 	require.Empty(t, p.in(placement.PhaseOK))
 }
+
+// Stalled and overloaded nodes are problems, slow ones are warnings, and the console shows both.
+func TestSummaryNamesStalledSlowAndOverloadedNodes(t *testing.T) {
+	report := func(node uint64, state, message string) nodestatus.Report {
+		return nodestatus.Report{Status: &kvpb.NodeStatus{Node: node, TableVersion: 41, Problems: []*kvpb.NodeProblem{{State: state, Message: message}}}}
+	}
+	reports := []nodestatus.Report{report(1, "stalled", "a sync hangs"), report(2, "slow", "syncs are slow"), report(5, "overloaded", "writes wait")}
+	p := placementOf(sample())
+	p.assess(reports, nil)
+	sum := summarize(p, reports)
+	require.Equal(t, []string{"node 1 is stalled: a sync hangs", "node 5 is overloaded: writes wait"}, sum.Problems[:2])
+	require.Equal(t, []string{"node 2 is slow: syncs are slow"}, sum.Warnings)
+	row := overview(p, sum).Nodes[0]
+	require.Equal(t, "stalled", row.State)
+	require.Equal(t, LevelWarning, row.Level)
+}
