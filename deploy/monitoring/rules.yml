@@ -93,6 +93,26 @@ groups:
             Look for other programs that use the disk, and for its errors in the kernel's log. If it is
             just slow, use a faster one or a longer --election-timeout on all nodes.
 
+      - alert: HoldfastNodeStalled
+        expr: holdfast_node_problem{state="stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is stalled by its {{ $labels.cause }}"
+          description: >-
+            The node leads nothing, and cannot stand in for another one. Check its disk. If that does
+            not recover, move its replicas with `holdfast cluster drain ID`.
+
+      - alert: HoldfastNodeOverloaded
+        expr: max by (job, instance) (holdfast_node_problem{state="overloaded"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded"
+          description: >-
+            Requests wait for their turn, and fail if that takes too long. Send fewer of them, or add
+            a node. `holdfast cluster status` says whether they are reads or writes.
+
       - alert: HoldfastUnknownOutcomes
         expr: |
           sum by (job) (rate(holdfast_responses_total{code="OUTCOME_UNKNOWN"}[5m]))

@@ -145,6 +145,8 @@ func TestAlertsFireWhenTheyShould(t *testing.T) {
 		{"a disk that fills", "holdfast_disk_free_bytes" + job[:len(job)-1] + "} 500e9x99 500e9-3e9x100", "HoldfastDiskFull", 143, 200},
 		{"a full disk", "holdfast_disk_free_bytes" + job[:len(job)-1] + "} 500e9 40e9x199", "HoldfastDiskFull", 11, 200},
 		{"a slow disk", "holdfast_job_seconds_bucket" + job + `lane="wal",le="0.02"} 0+900x200` + "\nholdfast_job_seconds_bucket" + job + `lane="wal",le="0.04"} 0+900x200`, "HoldfastSlowDisk", 11, 200},
+		{"a stalled node", "holdfast_node_problem" + job + `cause="disk",state="stalled"} 0x99 1x100`, "HoldfastNodeStalled", 101, 200},
+		{"an overloaded node", "holdfast_node_problem" + job + `cause="writes",state="overloaded"} 0x99 1x100`, "HoldfastNodeOverloaded", 105, 200},
 		{"unknown outcomes", "holdfast_responses_total" + job + `code="OUTCOME_UNKNOWN"} 0+100x200`, "HoldfastUnknownOutcomes", 6, 200},
 		{"an old certificate", "holdfast_certificate_expiry_seconds" + job[:len(job)-1] + "} 2598000x200", "HoldfastCertificateEnds", 111, 200}, // 30 days and 100 minutes
 		{"an open node", "holdfast_insecure" + job[:len(job)-1] + "} 0x99 1x100", "HoldfastOpenToEverybody", 110, 200},
