@@ -49,9 +49,9 @@ func fields(place string, v any, add func(string)) {
 	}
 }
 
-// outputs is what the commands of today's program print as JSON, and what a node has as metrics, by
+// outputs is what the commands of today's program print as JSON, and what the nodes have as metrics, by
 // their places and names.
-func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary, metrics string) map[string]bool {
+func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary string, metrics []string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
 	add := func(line string) { all[line] = true }
@@ -68,7 +68,15 @@ func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary, metrics
 		require.NoError(t, json.Unmarshal([]byte(exit.Stdout), &v), "%s: %s", command, exit)
 		fields(command+":", v, add)
 	}
-	answer, err := http.Get("http://" + metrics + "/metrics")
+	// Some metrics are only on leaders, or on the node that drives the placement.
+	for _, address := range metrics {
+		scrape(t, address, add)
+	}
+	return all
+}
+
+func scrape(t *testing.T, address string, add func(string)) {
+	answer, err := http.Get("http://" + address + "/metrics")
 	require.NoError(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
@@ -78,7 +86,6 @@ func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary, metrics
 			add("metric holdfast_" + strings.TrimSpace(metric))
 		}
 	}
-	return all
 }
 
 // Goal: scripts and dashboards that read what released programs print keep working. Method: each
@@ -97,9 +104,13 @@ func TestReleasedOutputStays(t *testing.T) {
 	c, err := live.NewCluster(live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: shardedSet.partitions})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
-	metrics := testport.Address(t)
-	require.NoError(t, c.Start(ctx, 1, append(shardedSet.keyspacePorts(t).flags(1), "--metrics-addr", metrics)...))
-	require.NoError(t, c.StartAll(ctx, 2, 3))
+	var metrics []string
+	keyspaces := shardedSet.keyspacePorts(t)
+	for _, id := range c.Ids() {
+		address := testport.Address(t)
+		metrics = append(metrics, address)
+		require.NoError(t, c.Start(ctx, id, append(keyspaces.flags(id), "--metrics-addr", address)...))
+	}
 	require.NoError(t, c.AtRest(ctx, c.Ids()...))
 
 	seen := map[string]bool{}
