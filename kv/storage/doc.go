@@ -43,4 +43,6 @@
 //	STO-5  A scan that steps over many deleted or overwritten entries in a row leaves a gap, which
 //	       later scans skip with one seek (gaps.go). A gap has no live key in the state that is
 //	       read with it. Gaps are only kept in memory.
+//	STO-6  Reads, snapshots and Size do not wait for the syncs of flushes and compactions, and
+//	       neither does Apply until Pebble stalls writes.
 package storage

@@ -46,5 +46,5 @@ func TestDepthCountsOverlappingFiles(t *testing.T) {
 		require.NoError(t, p.Apply(b))
 		require.NoError(t, p.Flush())
 	}
-	require.Equal(t, 3, p.pacer.depth())
+	require.Eventually(t, func() bool { return p.pacer.depth() == 3 }, 5*time.Minute, time.Millisecond)
 }

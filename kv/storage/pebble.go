@@ -36,6 +36,7 @@ type Pebble struct {
 
 	buffer    *writeBuffer
 	reclaimer *reclaimer
+	chores    *chores
 	pacer     pacer
 	huge      hugeValues
 	gaps      gapIndex
@@ -43,6 +44,7 @@ type Pebble struct {
 	// applied counts the applied batches, and flushed counts those that are known to be durable.
 	applied, flushed atomic.Uint64
 	spares           spareIterators
+	stalls           atomic.Uint64
 }
 
 var (
@@ -59,16 +61,18 @@ func OpenPebble(dir string, fs env.FS, opts PebbleOptions) (*Pebble, error) {
 	if err := p.open(fs); err != nil {
 		return nil, fmt.Errorf("storage: open %s: %w", dir, err)
 	}
-	p.pacer.depth, p.pacer.sleep = func() int { return int(p.db.Metrics().Levels[0].Sublevels) }, time.Sleep
+	p.pacer.depth = p.chores.lastDepth
+	p.pacer.sleep = time.Sleep
 	p.ready.Store(true)
 	p.reclaimer.work.Go(p.reclaimAll)
+	p.reclaimer.work.Go(func() { p.chores.run(p.reclaimer.ctx, p.db) })
 	return p, nil
 }
 
 func newPebble(dir string, opts PebbleOptions) *Pebble {
 	p := &Pebble{
 		dir: dir, opts: opts, heard: opts.OnFailure != nil, stopped: make(chan struct{}), wedged: make(chan struct{}),
-		reclaimer: newReclaimer(),
+		reclaimer: newReclaimer(), chores: newChores(),
 	}
 	p.opts.setDefaults()
 	return p
@@ -326,6 +330,10 @@ func (p *Pebble) Size(lo, hi []byte) (uint64, error) {
 	return n, nil
 }
 
+// WriteStalls returns how often Pebble has stopped all writes, because flushes or compactions were
+// too far behind. It never blocks.
+func (p *Pebble) WriteStalls() uint64 { return p.stalls.Load() }
+
 // Close implements env.Engine. Snapshots must have been closed before. After some
 // failures the directory stays locked until the process ends.
 func (p *Pebble) Close() error {
@@ -340,6 +348,7 @@ func (p *Pebble) Close() error {
 	p.reclaimer.end()
 	p.buffer.wait()
 	p.spares.closeAll()
+	p.chores.closeSnapshots()
 	closed := errClosed
 	p.failed.Store(&closed)
 	if err := errors.Join(p.db.Close(), p.lock.Close()); err != nil {

@@ -104,6 +104,7 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		Logger:        pebbleLogger{p},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { p.fail(fmt.Errorf("background work: %w", err)) },
+			WriteStallBegin: func(pebble.WriteStallBeginInfo) { p.stalls.Add(1) },
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				p.fail(fmt.Errorf("file %s is damaged: %w", info.Path, info.Details))
 			},

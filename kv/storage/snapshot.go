@@ -137,7 +137,7 @@ func (s *pebbleSnapshot) Close() error {
 		return errSnapshotClosed
 	}
 	s.closeSpare()
-	err := s.s.Close()
+	s.engine.chores.closeLater(s.s)
 	s.s = nil
-	return err
+	return nil
 }
