@@ -85,6 +85,9 @@ type conn struct {
 	place *list.Element
 	// received counts bytes from the other side, up to prefaceBytes.
 	received atomic.Int64
+	// speaksGRPC is set once the HTTP/2 preface has arrived. awaitsPreface is set between the TLS
+	// handshake and the first bytes of either protocol.
+	speaksGRPC, awaitsPreface atomic.Bool
 	// used is the time of a client's last request.
 	used atomic.Int64
 	// unsent is roughly how many bytes of responses gRPC has accepted but not written yet.
@@ -207,7 +210,7 @@ func (c *Conns) EndSilent() {
 	var all []*conn
 	for kind := range c.unknown {
 		for e := c.unknown[kind].Front(); e != nil; e = e.Next() {
-			if n := e.Value.(*conn); kind == int(connSilent) || n.received.Load() < prefaceBytes {
+			if n := e.Value.(*conn); kind == int(connSilent) || n.received.Load() < prefaceBytes || n.awaitsPreface.Load() {
 				all = append(all, n)
 			}
 		}
@@ -236,24 +239,20 @@ func (n *conn) Close() error {
 	n.conns.mu.Lock()
 	n.setKind(connClosed)
 	n.conns.mu.Unlock()
-	n.removeUnsent(math.MaxInt)
+	n.RemoveUnsent(math.MaxInt)
 	return n.Conn.Close()
 }
 
-// AddUnsent records that size bytes are about to be passed to gRPC. gRPC accepts any number of
-// unary responses, so only the connection knows when they have been written.
-func (n *conn) AddUnsent(size int) {
-	if n == nil || size < service.LargeBytes {
-		return
-	}
+// addUnsent charges the connection for a response.
+func (n *conn) addUnsent(size int) {
 	n.unsent.Add(int64(size))
 	n.conns.held.Add(int64(size))
 	if connKind(n.kind.Load()) == connClosed {
-		n.removeUnsent(math.MaxInt)
+		n.RemoveUnsent(math.MaxInt)
 	}
 }
 
-// Unsent returns how many of the bytes passed to AddUnsent have not been written yet.
+// Unsent returns how many of the bytes passed to addUnsent have not been written yet.
 func (n *conn) Unsent() int {
 	if n == nil {
 		return 0
@@ -277,12 +276,14 @@ func (n *conn) Read(b []byte) (int, error) {
 func (n *conn) Write(b []byte) (int, error) {
 	size, err := n.Conn.Write(b)
 	n.out.written.Add(int64(size))
-	n.removeUnsent(size)
+	if !n.speaksGRPC.Load() { // HTTP/1.1 has one response at a time
+		n.RemoveUnsent(size)
+	}
 	return size, err
 }
 
-// removeUnsent records that size bytes have been written.
-func (n *conn) removeUnsent(size int) {
+// RemoveUnsent records that size bytes have been written or dropped. It implements intake.Account.
+func (n *conn) RemoveUnsent(size int) {
 	for {
 		unsent := n.unsent.Load()
 		if unsent == 0 {

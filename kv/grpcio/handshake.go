@@ -89,6 +89,9 @@ func (h *handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthIn
 	if certificate.Problem != "" {
 		kind = connUnauthenticated
 	}
+	if from != nil {
+		from.awaitsPreface.Store(true)
+	}
 	from.handshakeDone(kind)
 	return conn, &clientInfo{certificate: certificate, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}, nil
 }

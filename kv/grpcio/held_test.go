@@ -117,8 +117,8 @@ func TestUnsentAnswersCount(t *testing.T) {
 		a, b := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, b) }()
 		c := conns.add(a)
-		c.AddUnsent(1 << 20)
-		c.AddUnsent(1) // too small to count
+		c.addUnsent(1 << 20)
+		callConn{conn: c}.AddUnsent(1) // too small to count
 		require.Equal(t, 1<<20, c.Unsent())
 		if write {
 			for range 4 {
@@ -128,7 +128,7 @@ func TestUnsentAnswersCount(t *testing.T) {
 			require.Zero(t, c.Unsent())
 		}
 		require.NoError(t, c.Close())
-		c.AddUnsent(1 << 20)
+		c.addUnsent(1 << 20)
 		require.Zero(t, c.Unsent())
 		require.Zero(t, conns.held.Bytes())
 	}
@@ -144,9 +144,9 @@ func TestResponsesToAbandonedCallsAreNotCounted(t *testing.T) {
 	defer c.Close()
 	ctx, abandon := context.WithCancel(grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{Addr: c.RemoteAddr()}))
 	read := func(context.Context) service.Result { return service.Result{Code: kvpb.Code_OK, Bytes: 1 << 20} }
-	require.Nil(t, kv.admission.Run(ctx, connOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
+	require.Nil(t, kv.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
 	require.EqualValues(t, 1<<20, kv.HeldBytes())
 	abandon()
-	require.Nil(t, kv.admission.Run(ctx, connOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
+	require.Nil(t, kv.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
 	require.EqualValues(t, 1<<20, kv.HeldBytes())
 }

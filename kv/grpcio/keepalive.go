@@ -33,9 +33,14 @@ func isNative(l *intake.Link) bool {
 // superviseLink closes a connection once its other side is dead (GRPC-16). gRPC sends the pings,
 // but has only one timeout for all connections, which is maxClientPause.
 func superviseLink(l *intake.Link) {
+	n := connFrom(l.RemoteAddr())
+	if n != nil {
+		n.speaksGRPC.Store(true)
+		n.awaitsPreface.Store(false)
+	}
 	if isNative(l) {
 		closeIfSilent(l, dial.DeadAfter, func() bool { return true })
-	} else if n := connFrom(l.RemoteAddr()); n != nil {
+	} else if n != nil {
 		// The kernel's timeout would also end a connection whose paused client has a full buffer.
 		dial.SetUserTimeout(n.Conn, 0)
 		closeIfSilent(l, vanishedAfter, func() bool { return dial.Retransmitting(n.Conn) })

@@ -168,7 +168,7 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		resp.Id = req.Id
 		return resp
 	}
-	err := k.admission.Run(ctx, connOf(ctx), service.Request{Kind: req.Kind, Bytes: requestBytes(req)}, func(ctx context.Context) service.Result {
+	err := k.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: req.Kind, Bytes: requestBytes(req)}, func(ctx context.Context) service.Result {
 		resp = k.onLeader(ctx, req)
 		if call != nil && auth.NeedsAmending(req) {
 			resp = call.Amend(req, resp)

@@ -20,7 +20,7 @@ func (k *KV) Origin(ctx context.Context, kind kvpb.RequestKind) (service.Origin,
 	if rejection := useConn(ctx); rejection != nil {
 		return service.Origin{}, k.Reject(kind, &service.Error{Code: service.Overloaded, Message: rejection.Message})
 	}
-	from := service.Origin{Caller: service.CallerOf(authenticatedCall(ctx)), Admission: &k.admission, Conn: connOf(ctx)}
+	from := service.Origin{Caller: service.CallerOf(authenticatedCall(ctx)), Admission: &k.admission, Conn: callConnOf(ctx)}
 	if d := k.cfg.Diversion; d != nil {
 		from.Returned = func() { d.noteReturned(intake.LinkOf(ctx)) }
 	}

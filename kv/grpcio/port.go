@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -82,6 +83,11 @@ func NewPort(cfg PortConfig) *Port {
 	p.http = &http.Server{
 		Handler: cfg.HTTP, ReadTimeout: httpReadTimeout, IdleTimeout: httpIdleTimeout, MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+		ConnState: func(c net.Conn, state http.ConnState) {
+			if state == http.StateIdle { // an error may have replaced a response that was charged
+				connFrom(c.RemoteAddr()).RemoveUnsent(math.MaxInt)
+			}
+		},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return grpcpeer.NewContext(ctx, &grpcpeer.Peer{Addr: c.RemoteAddr(), AuthInfo: c.(*identifiedConn).client})
 		},
@@ -120,7 +126,7 @@ func (p *Port) accept(l net.Listener, number int) {
 
 // dispatch performs the handshake of a connection, and passes it on according to its first bytes.
 func (p *Port) dispatch(raw net.Conn, listener int) error {
-	_ = raw.SetDeadline(time.Now().Add(handshakeTimeout)) // it fails if the connection is closed
+	_ = raw.SetDeadline(time.Now().Add(dial.OpenTimeout)) // it fails if the connection is closed
 	// A client that offers both protocols is not a gRPC client.
 	conn, info, err := (&handshaker{secure: p.cfg.Secure, protocols: []string{"http/1.1", "h2"}}).ServerHandshake(raw)
 	if err != nil {
@@ -137,8 +143,10 @@ func (p *Port) dispatch(raw net.Conn, listener int) error {
 	if string(first) == preface {
 		return p.toGRPC.offer(c)
 	}
+	n := connFrom(raw.RemoteAddr())
+	n.awaitsPreface.Store(false)
 	// The kernel's timeout would also end the connection of a paused client whose buffer is full.
-	dial.SetUserTimeout(connFrom(raw.RemoteAddr()).Conn, 0)
+	dial.SetUserTimeout(n.Conn, 0)
 	return p.toHTTP.offer(c)
 }
 
@@ -182,7 +190,7 @@ func (p *Port) Client(ctx context.Context) PortClient {
 // Origin returns the origin of a call. Unless the caller is anonymous, its connection counts as a
 // client's from now on, and ok is false if there are too many of those.
 func (p *Port) Origin(ctx context.Context, caller service.Caller, anonymous bool) (from service.Origin, ok bool) {
-	from = service.Origin{Caller: caller, Admission: &p.Admission, Conn: connOf(ctx)}
+	from = service.Origin{Caller: caller, Admission: &p.Admission, Conn: callConnOf(ctx)}
 	if d := p.cfg.Diversion; d != nil {
 		from.Returned = func() { d.noteReturned(intake.LinkOf(ctx)) }
 	}

@@ -1,8 +1,6 @@
 package grpcio
 
 import (
-	"time"
-
 	"google.golang.org/grpc"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -64,9 +62,6 @@ func NewServer(s Services) *grpc.Server {
 }
 
 const (
-	// handshakeTimeout bounds the time until a new connection speaks HTTP/2, including the TLS
-	// handshake.
-	handshakeTimeout = 5 * time.Second
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
 	// callWorkers is the number of goroutines that are reused for calls. Further calls get a new
@@ -85,7 +80,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.WriteBufferSize(dial.BufferBytes),
 		grpc.MaxConcurrentStreams(1 << 14),
 		grpc.NumStreamWorkers(callWorkers),
-		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.ConnectionTimeout(dial.OpenTimeout),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingAfter, Timeout: maxClientPause}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),

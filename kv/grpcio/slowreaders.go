@@ -52,9 +52,8 @@ func (c *Conns) closeSlowReaders(now time.Time) {
 
 // slowReaders checks all connections, and returns those to disconnect. The caller holds mu.
 //
-// A few unsent bytes do not show that a client has stopped reading: gRPC discards the response to a
-// canceled call, which then stays counted until the connection writes something else. Such
-// connections are spared, unless together they take much of the node's memory.
+// Closing a connection with a few unsent bytes gains little. Such connections are spared, unless
+// together they take much of the node's memory.
 func (c *Conns) slowReaders(now time.Time, restart bool) (slow []*conn) {
 	var small []*conn
 	var smallBytes int64

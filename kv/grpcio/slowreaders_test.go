@@ -31,10 +31,10 @@ func TestSlowReadersGiveWayToOtherClients(t *testing.T) {
 		kv := NewKV(KVConfig{Conns: conns, MaxHeld: 16 << 20})
 		defer kv.Close()
 		client := func() *conn { return newReader(t, conns) }
-		stuck, blocked, reading, idle, canceled := client(), client(), client(), client(), client()
-		canceled.AddUnsent(slowReaderBytes - 1)
-		stuck.AddUnsent(20 << 20)
-		reading.AddUnsent(8 << 20)
+		stuck, blocked, reading, idle, modest := client(), client(), client(), client(), client()
+		modest.addUnsent(slowReaderBytes - 1)
+		stuck.addUnsent(20 << 20)
+		reading.addUnsent(8 << 20)
 		go func() { _ = blocked.send(func() error { <-t.Context().Done(); return nil }) }()
 		synctest.Wait()
 		begin := time.Now()
@@ -46,7 +46,7 @@ func TestSlowReadersGiveWayToOtherClients(t *testing.T) {
 		}
 		require.GreaterOrEqual(t, time.Since(begin), slowReaderAfter)
 		for n, kind := range map[*conn]connKind{
-			stuck: connClosed, blocked: connClosed, reading: connClient, idle: connClient, canceled: connClient,
+			stuck: connClosed, blocked: connClosed, reading: connClient, idle: connClient, modest: connClient,
 		} {
 			require.Equal(t, kind, connKind(n.kind.Load()))
 		}
@@ -60,7 +60,7 @@ func TestSmallBacklogsDoNotKeepTheNodeFull(t *testing.T) {
 		kv := NewKV(KVConfig{Conns: conns, MaxHeld: 4 * slowReaderBytes})
 		defer kv.Close()
 		for range 10 {
-			newReader(t, conns).AddUnsent(slowReaderBytes / 2)
+			newReader(t, conns).addUnsent(slowReaderBytes / 2)
 		}
 		begin := time.Now()
 		for kv.admission.LacksMemoryFor(kvpb.RequestKind_READ, 0) {

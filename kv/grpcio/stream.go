@@ -32,8 +32,7 @@ type serverStream interface {
 type clientStream struct {
 	kv     *KV
 	stream serverStream
-	// conn is nil if connections are not bounded.
-	conn *conn
+	conn   callConn
 	// call is nil if the client did not have to authenticate. It is owned by the loop.
 	call *auth.Call
 	// revoked has a token when the client has lost all access.
@@ -138,7 +137,7 @@ func (k *KV) serveStream(stream serverStream) error {
 		return statusOf(rejection)
 	}
 	s := &clientStream{
-		kv: k, stream: stream, conn: connOf(stream.Context()), call: authenticatedCall(stream.Context()), revoked: make(chan struct{}, 1),
+		kv: k, stream: stream, conn: callConnOf(stream.Context()), call: authenticatedCall(stream.Context()), revoked: make(chan struct{}, 1),
 		lagging: map[uint64]bool{}, sendReady: make(chan struct{}, 1), room: make(chan struct{}, 1), posted: make(chan struct{}, maxBatchesWaiting),
 	}
 	s.typical[classScan] = scanBytes

@@ -29,7 +29,7 @@ func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
 		return statusOf(responseFor(service.Classify(err, nil)))
 	}
 	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token, Progress: true}
-	conn, token := connOf(ctx), in.Token
+	conn, token := callConnOf(ctx), in.Token
 	if len(token) == 0 {
 		token = core.ResetToken(spec)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -53,21 +54,31 @@ func (e *rejectedError) Error() string { return "rejected: " + e.reason }
 // keepConnected keeps the streams to a peer open until the peer is removed.
 func (d *dialer) keepConnected(r *remote) {
 	d.retry(r.ctx, r, env.ChannelControl, func(ctx context.Context) error {
-		var resolved atomicString
+		// Attempts may overlap, so only the stream shows which address has responded.
+		var dialed sync.Map
 		open := func(ctx context.Context, _ string) (net.Conn, error) {
 			address := r.nextAddress(d.local.prefersHints())
+			// A slow attempt counts as failed in time for the spare attempt to use the next address.
+			slow := time.AfterFunc(dial.SlowAfter*9/10, func() { r.failures.Add(1) })
 			conn, err := d.open(ctx, r, address, env.ChannelControl)
-			if err != nil {
+			if slow.Stop() && err != nil && ctx.Err() == nil {
 				r.failures.Add(1)
+			}
+			if err != nil {
 				d.reportIfRefused(r, err)
 				return nil, err
 			}
-			r.dialed.set(address)
-			resolved.set(conn.RemoteAddr().String())
+			dialed.Store(conn.RemoteAddr().String(), address)
 			return conn, nil
 		}
-		return d.runStream(ctx, r, env.ChannelControl, open, func(ctx context.Context) {
-			r.respondedAt.set(resolved.get())
+		var resolved string
+		opened := func(at net.Addr) {
+			resolved = at.String()
+			address, _ := dialed.Load(resolved)
+			r.dialed.set(address.(string))
+		}
+		return d.runStream(ctx, r, env.ChannelControl, open, opened, func(ctx context.Context) {
+			r.respondedAt.set(resolved)
 			d.keepBulkConnected(ctx, r)
 		})
 	})
@@ -80,7 +91,7 @@ func (d *dialer) keepBulkConnected(ctx context.Context, r *remote) {
 	for _, c := range []env.Channel{env.ChannelLog, env.ChannelSnapshot} {
 		open := func(ctx context.Context, _ string) (net.Conn, error) { return d.open(ctx, r, r.lastAddress(), c) }
 		wg.Go(func() {
-			d.retry(ctx, r, c, func(ctx context.Context) error { return d.runStream(ctx, r, c, open, nil) })
+			d.retry(ctx, r, c, func(ctx context.Context) error { return d.runStream(ctx, r, c, open, nil, nil) })
 		})
 	}
 	wg.Wait()
@@ -158,8 +169,9 @@ func (d *dialer) deadAfter(channel env.Channel) time.Duration {
 }
 
 // runStream opens a stream, exchanges Hellos, and sends queued messages until the stream breaks. If
-// meanwhile is not nil, it runs concurrently with a context that ends with the stream.
-func (d *dialer) runStream(ctx context.Context, r *remote, channel env.Channel, open dial.Func, meanwhile func(context.Context)) error {
+// meanwhile is not nil, it runs concurrently with a context that ends with the stream. If opened
+// is not nil, it gets the remote address before the Hellos.
+func (d *dialer) runStream(ctx context.Context, r *remote, channel env.Channel, open dial.Func, opened func(net.Addr), meanwhile func(context.Context)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	conn, err := dial.Node(r.address, open, dial.KeepAlive(d.deadAfter(channel)))
@@ -170,6 +182,9 @@ func (d *dialer) runStream(ctx context.Context, r *remote, channel env.Channel, 
 	stream, err := kvpb.NewPeerClient(conn).Connect(ctx, grpc.WaitForReady(true))
 	if err != nil {
 		return err
+	}
+	if p, ok := grpcpeer.FromContext(stream.Context()); ok && opened != nil {
+		opened(p.Addr)
 	}
 	release, err := d.handshake(r, channel, stream, cancel)
 	if err != nil {

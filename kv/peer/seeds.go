@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -23,10 +25,16 @@ type seedProber struct {
 	cfg       *Config
 	directory *directory
 	verifier  *verifier
+	// opening keeps a connection for the next round until it has opened.
+	opening dial.Pool
 }
 
 // run probes the seeds until ctx ends. If no peer is reachable, it logs what to do.
 func (p *seedProber) run(ctx context.Context) {
+	p.opening.New = func(address string) (*grpc.ClientConn, error) {
+		return dial.Node(address, p.cfg.Secure.Open(p.cfg.Dial, 0, dial.DeadAfter))
+	}
+	defer p.opening.Close()
 	foreign := make(map[string]bool) // seeds of other clusters that have been logged
 	lastConnected, warned := time.Now(), false
 	for first := true; first || sleep.For(ctx, seedInterval); first = false {
@@ -40,6 +48,9 @@ func (p *seedProber) run(ctx context.Context) {
 				"peers", p.directory.addresses())
 		}
 		if missing == 0 && connected > 0 {
+			for _, address := range p.cfg.Seeds {
+				p.opening.Drop(address)
+			}
 			continue
 		}
 		for _, address := range p.cfg.Seeds {
@@ -76,15 +87,15 @@ func (p *seedProber) countMembers() (connected, missing int) {
 func (p *seedProber) identify(ctx context.Context, address string) *kvpb.Hello {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	conn, err := dial.Node(address, p.cfg.Secure.Open(p.cfg.Dial, 0, dial.DeadAfter))
+	conn, err := p.opening.Get(address)
 	if err != nil {
 		return nil
 	}
-	defer conn.Close()
 	stream, err := kvpb.NewPeerClient(conn).Connect(ctx)
 	if err != nil {
 		return nil
 	}
+	defer p.opening.Drop(address)
 	h, _ := exchangeHellos(stream, p.verifier.hello(0, env.ChannelControl)) // nil after an error
 	return h
 }

@@ -19,7 +19,7 @@ const (
 	defaultTimeout  = 1500 * time.Millisecond
 	defaultMaxConns = 1024
 	// admitTimeout bounds the duration of Config.Admit.
-	admitTimeout = 5 * time.Second
+	admitTimeout = 20 * time.Second
 	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
 	acceptPause = 100 * time.Millisecond
 )

@@ -34,7 +34,7 @@ const (
 	maxScrapes = 8
 	// metricsIdle is how long a connection may be idle. metricsRead and metricsWrite bound a
 	// request and its response; pprof adds the duration of a profile.
-	metricsIdle, metricsRead, metricsWrite = 2 * time.Minute, 10 * time.Second, time.Minute
+	metricsIdle, metricsRead, metricsWrite = 2 * time.Minute, 20 * time.Second, time.Minute
 	// maxMetricsHeader and maxMetricsBody bound a request.
 	maxMetricsHeader, maxMetricsBody = 32 << 10, 1 << 20
 )

@@ -82,7 +82,7 @@ func (s *Server) KeyTotals(ctx context.Context) (usage.Totals, error) {
 
 // askForUsage returns the status of another node with its key counts, or nil.
 func (s *Server) askForUsage(ctx context.Context, m *kvpb.Member) *kvpb.NodeStatus {
-	conn, err := dial.Node(m.PeerAddress, s.secure.Open(s.cfg.Dial, m.Node, dial.DeadAfter))
+	conn, err := dial.Node(m.PeerAddress, s.secure.Open(s.cfg.Dial, m.Node, dial.DeadAfter), dial.Patient())
 	if err != nil {
 		return nil
 	}

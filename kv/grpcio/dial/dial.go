@@ -43,12 +43,13 @@ type Func func(ctx context.Context, address string) (net.Conn, error)
 // again.
 func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if open == nil {
-		open = TCP
+		open = (*Secure)(nil).Open(TCP, 0, DeadAfter)
 	}
 	return grpc.NewClient("passthrough:///"+address, slices.Concat((&renewer{address: address}).options(open), []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
+		connectorBuilder{}.option(),
 		grpc.WithDisableRetry(),
 		grpc.WithIdleTimeout(0),
 		grpc.WithStaticStreamWindowSize(StreamWindow),
@@ -64,13 +65,13 @@ func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn,
 		// The first pauses are short, so that a restarted node is reached quickly.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: FirstRetry, Multiplier: 1.6, Jitter: 0.2, MaxDelay: LastRetry},
-			MinConnectTimeout: time.Second,
+			MinConnectTimeout: OpenTimeout,
 		}),
 	}, more)...)
 }
 
 // KeepAlive closes a connection whose other side has been silent for timeout. gRPC pings at most
-// every 10 s. The timeout is also TCP_USER_TIMEOUT, which reacts earlier while data is
+// every 10 s. Secure.Open sets TCP_USER_TIMEOUT, which reacts earlier while data is
 // unacknowledged.
 func KeepAlive(timeout time.Duration) grpc.DialOption {
 	return grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: timeout, PermitWithoutStream: true})

@@ -41,6 +41,17 @@ func (p *Pool) Get(address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
+// Drop closes the connection to an address, if there is one. The next Get opens another.
+func (p *Pool) Drop(address string) {
+	p.mu.Lock()
+	conn := p.conns[address]
+	delete(p.conns, address)
+	p.mu.Unlock()
+	if conn != nil {
+		_ = conn.Close() // there is no buffered data to lose
+	}
+}
+
 // Close closes all connections, which cancels the calls in progress.
 func (p *Pool) Close() {
 	p.mu.Lock()

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/attributes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/resolver"
 
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -17,18 +18,30 @@ import (
 // were renewed or are about to expire. Calls in progress finish on the old connection.
 //
 // It is the name resolver of one grpc.ClientConn, and passes the address through unresolved. When
-// a resolver changes the attributes of an address, gRPC drains the connection and opens another.
+// it announces the address again, the connector drains the connection and opens another.
 type renewer struct {
 	address string
-	// current is the newest connection. It is nil without TLS, and while it is being replaced.
+	// current is the connection in use. It is nil without TLS, and while it is being replaced.
 	current atomic.Pointer[secure.Conn]
 
-	mu         sync.Mutex
-	channel    resolver.ClientConn
-	generation int
+	mu      sync.Mutex
+	channel resolver.ClientConn
 }
 
-type generationKey struct{}
+// These are the keys of the attributes of an address.
+type (
+	renewerKey struct{}
+	attemptKey struct{}
+)
+
+// newAttempt returns the address for one of several concurrent attempts to connect, and a function
+// that tells the renewer that its connection is the one in use.
+func newAttempt(address resolver.Address) (_ resolver.Address, chosen func()) {
+	r := address.Attributes.Value(renewerKey{}).(*renewer)
+	opened := new(atomic.Pointer[secure.Conn])
+	address.Attributes = attributes.New(attemptKey{}, opened)
+	return address, func() { r.current.Store(opened.Load()) }
+}
 
 // options installs the renewer in a grpc.ClientConn that connects with open.
 func (r *renewer) options(open Func) []grpc.DialOption {
@@ -37,7 +50,11 @@ func (r *renewer) options(open Func) []grpc.DialOption {
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := open(ctx, address)
 			encrypted, _ := conn.(*secure.Conn)
-			r.current.Store(encrypted)
+			attempt := credentials.ClientHandshakeInfoFromContext(ctx).Attributes.Value(attemptKey{})
+			attempt.(*atomic.Pointer[secure.Conn]).Store(encrypted)
+			if err == nil && encrypted == nil {
+				conn = greet(ctx, conn)
+			}
 			return conn, err
 		}),
 		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
@@ -60,8 +77,7 @@ func (r *renewer) renew() {
 
 func (r *renewer) announce() {
 	r.mu.Lock()
-	r.generation++
-	channel, address := r.channel, resolver.Address{Addr: r.address, Attributes: attributes.New(generationKey{}, r.generation)}
+	channel, address := r.channel, resolver.Address{Addr: r.address, Attributes: attributes.New(renewerKey{}, r)}
 	r.mu.Unlock()
 	_ = channel.UpdateState(resolver.State{Addresses: []resolver.Address{address}}) // only an empty list is rejected
 }

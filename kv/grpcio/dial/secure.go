@@ -27,18 +27,24 @@ func (s *Secure) Open(open Func, node uint64, deadAfter time.Duration) Func {
 	if open == nil {
 		open = TCP
 	}
+	plain := func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := open(ctx, address)
+		if err == nil {
+			SetUserTimeout(conn, deadAfter)
+		}
+		return conn, err
+	}
 	if s == nil {
-		return open
+		return plain
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		raw, err := open(ctx, address)
+		raw, err := plain(ctx, address)
 		if err != nil {
 			return nil, err
 		}
-		SetUserTimeout(raw, deadAfter)
 		conn, err := s.Credentials.ClientHandshake(ctx, raw, address, node)
 		if refused, ok := errors.AsType[*secure.RefusedError](err); ok && refused.Plain && s.Optional {
-			return open(ctx, address)
+			return plain(ctx, address)
 		}
 		return conn, err
 	}

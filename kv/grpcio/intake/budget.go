@@ -96,6 +96,8 @@ type call struct {
 	isClosed bool
 	// open is the memory that is charged until the call is closed.
 	open int
+	// unsent is the size of the tracked responses that have not been written.
+	unsent int
 	// unread counts the bytes that were received and not decoded, and frames the memory that they
 	// take. decoded is the memory of the message that the handler is working on.
 	unread, frames, decoded int
@@ -171,6 +173,7 @@ func (c *call) end(reason error) {
 func (c *call) close() {
 	c.hold(0, 0)
 	c.limits.Budget.open += charge(&c.usage.open, -c.open, openAllowance)
+	c.conn.discard(c)
 	c.isClosed = true
 	if c.grace != nil {
 		c.grace.Stop()

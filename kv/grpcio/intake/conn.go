@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/net/http2"
 )
@@ -66,11 +67,17 @@ type conn struct {
 	outFilled int
 	toWrite   int
 
+	// behind is set while gRPC has a backlog of frames to write. tracked is the sum of call.unsent
+	// and outbox.discarded.
+	behind  atomic.Bool
+	tracked atomic.Int64
+
 	// Intake.mu guards the remaining fields. calls is nil after Close.
 	calls map[uint32]*call
 	// ending are the calls that were told to end and are not closed yet.
 	ending []*call
 	usage  map[*Budget]*usage
+	outbox outbox
 }
 
 // localAddr is the local address of a conn. gRPC passes it to the tap, which finds the conn by it.
@@ -191,6 +198,8 @@ func (n *conn) receive(h *frameHeader, payload int) {
 func (n *conn) Write(b []byte) (int, error) {
 	n.writing.Lock()
 	defer n.writing.Unlock()
+	n.behind.Store(true)
+	defer n.wrote(len(b))
 	for rest := b; len(rest) > 0; {
 		if n.toWrite > 0 {
 			size := min(n.toWrite, len(rest))
@@ -201,6 +210,9 @@ func (n *conn) Write(b []byte) (int, error) {
 		n.outFilled, rest = n.outFilled+size, rest[size:]
 		if n.outFilled == frameHeaderBytes {
 			n.outFilled, n.toWrite = 0, n.outHeader.length()
+			if n.outHeader.kind() == http2.FrameData {
+				n.sendingData(&n.outHeader)
+			}
 			if n.outHeader.endsStream() {
 				n.closeCall(n.outHeader.stream())
 			}

@@ -26,4 +26,6 @@
 //	          added later.
 //	INTAKE-5  A rejected call or message never reaches its handler. The client is told so, and
 //	          why.
+//	INTAKE-6  A response counts as unsent until it is written or gRPC has dropped it, also if its
+//	          call is canceled and the connection stays open.
 package intake

@@ -63,13 +63,13 @@ func (o *connection) exportUsers(ctx context.Context, addresses []string) (*back
 // askUsers asks one node for its list. The error is nodestatus.ErrUnsupported if the node cannot
 // export it.
 func askUsers(ctx context.Context, address string) (*kvpb.AccessResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
-	defer cancel()
-	conn, err := connect.Node(ctx, address)
+	conn, err := connect.Open(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
+	defer cancel()
 	resp, err := kvpb.NewClusterClient(conn).Access(ctx, &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_EXPORT})
 	// An older node treats the request like any other that needs an operator and the driver.
 	switch {

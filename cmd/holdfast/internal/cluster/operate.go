@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/stats"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
@@ -80,6 +81,11 @@ func newOperator(endpoints []string) *operator {
 
 // run retries until the request is done or ctx ends (CLUS-1).
 func (o *operator) run(ctx context.Context, what string, ask call) (reply, error) {
+	var watch sendTracker
+	conns := &dial.Pool{New: func(address string) (*grpc.ClientConn, error) {
+		return connect.Node(ctx, address, grpc.WithStatsHandler(&watch))
+	}}
+	defer conns.Close()
 	hint := ""
 	for {
 		address := hint
@@ -92,7 +98,8 @@ func (o *operator) run(ctx context.Context, what string, ask call) (reply, error
 		}
 		deadline, bounded := ctx.Deadline()
 		short := bounded && time.Until(deadline) < o.callTimeout
-		a, sent, err := o.once(ctx, address, ask)
+		a, err := o.once(ctx, conns, address, ask)
+		sent := watch.sent.Swap(false)
 		switch {
 		case dial.Refused(err):
 			return a, exit.With(exit.Denied, fmt.Errorf("cannot %s: %s (nothing was changed)", what, connect.Cause(err)), "")
@@ -176,19 +183,19 @@ func ended(ctx context.Context) string {
 
 const continues = "the change continues in the background: run the same command again to wait for it; `holdfast cluster status` shows problems"
 
-// once calls one node. sent reports whether the node may have received the request, even if err is
-// set.
-func (o *operator) once(ctx context.Context, address string, ask call) (a reply, sent bool, err error) {
+// once calls one node. A connection that is slow to open stays in conns for a later attempt.
+func (o *operator) once(ctx context.Context, conns *dial.Pool, address string, ask call) (reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.callTimeout)
 	defer cancel()
-	var watch sendTracker
-	conn, err := connect.Node(ctx, address, grpc.WithStatsHandler(&watch))
+	conn, err := conns.Get(address)
 	if err != nil {
-		return reply{}, false, err
+		return reply{}, err
 	}
-	defer conn.Close()
-	a, err = ask(ctx, kvpb.NewClusterClient(conn))
-	return a, watch.sent.Load(), err
+	a, err := ask(ctx, kvpb.NewClusterClient(conn))
+	if err != nil && conn.GetState() == connectivity.Ready { // it may be broken without knowing
+		conns.Drop(address)
+	}
+	return a, err
 }
 
 // sendTracker records whether a request for a change was sent, which an error alone does not

@@ -99,13 +99,13 @@ func QueryRecent(ctx context.Context, address string) (*kvpb.RecentResponse, err
 
 // query makes one call to a node, within queryTimeout.
 func query[A any](ctx context.Context, address string, call func(context.Context, kvpb.ClusterClient) (*A, error)) (*A, error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	conn, err := connect.Node(ctx, address)
+	conn, err := connect.Open(ctx, address)
 	if err != nil {
-		return nil, err
+		return nil, errors.New(connect.Cause(err))
 	}
 	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
 	response, err := call(ctx, kvpb.NewClusterClient(conn))
 	if dial.Refused(err) {
 		return nil, accessError(connect.Cause(err))

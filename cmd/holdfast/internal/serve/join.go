@@ -54,6 +54,9 @@ func (o *options) askCluster(ctx context.Context, cfg *server.Config) error {
 	if len(o.join) == 0 {
 		return nil
 	}
+	if hasData(o.data) {
+		connect.Hurry()
+	}
 	var said time.Time
 	for {
 		none, err := o.askOnce(ctx, cfg)

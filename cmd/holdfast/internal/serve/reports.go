@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -62,6 +63,7 @@ func askAll(ctx context.Context, addresses []string) []nodeReport {
 // askMembers queries the other members, and waits for the reachable ones to respond, because a node
 // that hangs may know something that the others do not (SERVE-2).
 func askMembers(ctx context.Context, addresses []string) ([]nodeReport, error) {
+	connect.Hurry()
 	for begin := time.Now(); ; {
 		reports := askAll(ctx, addresses)
 		for i := range reports {
