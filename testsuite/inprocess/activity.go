@@ -37,6 +37,7 @@ var activities = []struct {
 	{"logs", newLogCheck},
 	{"convergence", newConvergence},
 	{"leaks", newLeakCheck},
+	{"slow-connections", newSlowConnections},
 	{"monitoring", newMonitoring},
 	{"mistakes", newMistakes},
 	{"redis-dialog", newRedisDialog},

@@ -35,6 +35,9 @@ func newLeakCheck(r *Run) *Activity {
 		}
 		h := newProber(r)
 		ctx = context.WithoutCancel(ctx) // its deadline may be earlier than leakBound
+		if s := r.Stream("abandoned calls"); s.IntN(2) == 0 {
+			abandonCalls(ctx, r, s, func(n *Node) { awaitRelease(ctx, h, n) })
+		}
 		r.Cluster.Each(func(n *Node) { awaitRelease(ctx, h, n) })
 		return nil
 	}}
@@ -87,7 +90,7 @@ func abandonResponses(ctx context.Context, r *Run, s *rand.Rand) {
 	r.Count("clients that abandoned their responses", 1)
 }
 
-// awaitRelease waits until a node whose clients are closed holds nothing for them. The node's own
+// awaitRelease waits until a node whose clients are closed or idle holds nothing for them. Its own
 // clients are idle between their keep-alives.
 func awaitRelease(ctx context.Context, h prober, n *Node) {
 	deadline := time.Now().Add(leakBound)
@@ -105,7 +108,7 @@ func awaitRelease(ctx context.Context, h prober, n *Node) {
 			n.cluster.run.Count("nodes that released all memory", 1)
 			return
 		case time.Now().After(deadline):
-			n.violate(OracleLeaks, "memory", "has had no clients for %v, but %v", leakBound, err)
+			n.violate(OracleLeaks, "memory", "has had no calls for %v, but %v", leakBound, err)
 			return
 		}
 		time.Sleep(pause)
