@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
@@ -105,4 +106,16 @@ func TestOnlyARefusalByThePeersAddressIsReported(t *testing.T) {
 	}
 	b.breakAll(failed(addr[2], syscall.ECONNREFUSED))
 	eventually(t, func() bool { return len(a.all(t)) > 0 })
+}
+
+// A peer is reached on all channels although each connection is slow to open.
+func TestSlowConnectionsOpen(t *testing.T) {
+	addr := addresses(t, 2)
+	startNode(t, Config{Self: 2}, addr[2])
+	a := startRecording(t, addr, func(ctx context.Context, address string) (net.Conn, error) {
+		sleep.For(ctx, 2*dial.SlowAfter)
+		return dial.TCP(ctx, address)
+	})
+	eventually(t, func() bool { return a.testNode.peers.Stats(2, env.ChannelLog).Connected })
+	require.Empty(t, a.all(t))
 }

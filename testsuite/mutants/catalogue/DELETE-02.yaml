@@ -7,5 +7,5 @@ oracles: [serializability, model]
 edits:
   - package: kv/machine
     func: keyLocks.blocksDelete
-    old: 'wanted.contains(key)'
-    new: 'key == ""'
+    old: 'return used ||'
+    new: 'return used && false ||'

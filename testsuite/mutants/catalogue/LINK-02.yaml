@@ -10,5 +10,5 @@ oracles: [liveness/relocation]
 edits:
   - package: kv/peer
     func: dialer.keepConnected
-    old: 'r.failures.Add(1)'
-    new: ''
+    old: 'ctx.Err() == nil { r.failures.Add(1) }'
+    new: 'ctx.Err() == nil {}'

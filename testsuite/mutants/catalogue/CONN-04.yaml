@@ -1,0 +1,11 @@
+id: CONN-04
+title: an attempt to connect during a partition delays the next one by 20 s
+origin: own
+source: "dial.connector"
+testbed: in-process
+oracles: [connections]
+edits:
+  - package: kv/grpcio/dial
+    func: connector.scheduleSpare
+    old: 'c.spare = c.connect()'
+    new: ''
