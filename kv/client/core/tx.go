@@ -42,6 +42,9 @@ type txKey struct {
 	// ttl is the key's remaining TTL in the cluster, if ttlRead is set.
 	ttl     time.Duration
 	ttlRead bool
+	// listed is 1 if countedIn has the key, and otherwise 0. It saves repeated counts a search.
+	countedIn *fetchedRange
+	listed    int
 }
 
 func (t *Tx) at(key []byte) *txKey {

@@ -206,7 +206,11 @@ func (t *Tx) keysAdded(f *fetchedRange, keys kvop.Range) (added int) {
 		if len(k.writes) == 0 || !keys.Contains(k.key) {
 			continue
 		}
-		added -= len(f.within(kvop.Range{From: k.key, To: kvop.Successor(k.key)}))
+		if k.countedIn != f {
+			k.countedIn = f
+			k.listed = len(f.within(kvop.Range{From: k.key, To: kvop.Successor(k.key)}))
+		}
+		added -= k.listed
 		if !k.deleted() {
 			added++
 		}
