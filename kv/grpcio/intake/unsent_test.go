@@ -40,7 +40,7 @@ func TestCanceledResponsesCountUntilTheClientReads(t *testing.T) {
 
 		write(5, dial.BufferBytes-frameHeaderBytes)
 		n.closeCall(1)
-		require.EqualValues(t, 2*size, unsent.Load())
+		assert.EqualValues(t, 2*size, unsent.Load())
 		go func() { _, _ = io.Copy(io.Discard, client) }()
 		synctest.Wait()
 		require.EqualValues(t, 2*size-dial.BufferBytes, unsent.Load(), "gRPC is still behind")
