@@ -70,7 +70,6 @@ func New(cfg Config, now env.Instant) *Core {
 		cfg: config, table: table, groups: groups, inFlight: &ops.lists[inFlight], out: out,
 		all: configuredEndpoints(config), idleAt: env.Never,
 	}
-	c.writes = writeWindow{limit: initialWriteBytes}
 	c.windows = sendWindows{cfg: config, endpoints: endpoints}
 	c.router = router{routes: &c.routes, groups: groups, endpoints: endpoints, maxBatch: c.cfg.maxPart(), next: start, nextForTable: start}
 	c.identity = identity{cfg: config, routes: &c.routes, endpoints: endpoints, ops: ops, out: out, handler: c, failAt: env.Never}
@@ -273,10 +272,8 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 	}
 	if o.cur.id != 0 {
 		c.endpoints.suspect(now, o)
-		if reason == ReasonDeadline {
-			c.expiredInFlight(now, o)
-		}
 	}
+	c.noteExpiry(now, o)
 	outcome := Failed
 	if !o.read && o.unsettled() > 0 {
 		outcome = Unknown

@@ -14,8 +14,9 @@ type group struct {
 	awaitingSession, backingOff list
 	// touched is set while the group is in groupSet.touched.
 	touched bool
-	// writeBytes is the group's part of writeWindow.used.
-	writeBytes int
+	// writeBytes is the group's part of writeWindow.used. writeLimit is its limit, or 0 until that
+	// has been measured.
+	writeBytes, writeLimit int
 	// overdue is set if an attempt has timed out and was not repeated. probeAt is when the next one
 	// may be repeated without a budget.
 	overdue bool

@@ -112,7 +112,7 @@ type op struct {
 	// endpoint whose send window that size is charged to, or 0 for none.
 	largeBytes, charged int
 	// smallBytes is the size of any other write. While that is charged to the writeWindow,
-	// windowUsed is how much of the window was used when it was.
+	// windowUsed is how much its group had used when it was.
 	smallBytes, windowUsed int
 	// avoid is 1 + the endpoint that the next attempt should avoid, or 0 for none.
 	avoid int

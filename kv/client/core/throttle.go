@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -9,30 +10,42 @@ import (
 )
 
 const (
-	// minWriteBytes and maxWriteBytes are the bounds of writeWindow.limit. The upper one is half of
+	// minWriteBytes and maxWriteBytes are the bounds of a writeWindow. The upper one is half of
 	// what a node accepts from one stream, so that renewals do not have to wait for room there.
 	minWriteBytes, maxWriteBytes = 32 << 10, 8 << 20
 	initialWriteBytes            = 256 << 10
 	// maxWriteLatency bounds the latency that a writeWindow aims at.
 	maxWriteLatency = 1500 * time.Millisecond
+	// deadlineSlack is how long before its deadline a canceled operation counts as expired.
+	deadlineSlack = 5 * time.Millisecond
 )
 
 // writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
 // what completes within a third of their timeout (CORE-43). More would wait in the buffers of a
 // connection, where nothing can overtake them, and where nobody notices that they have expired.
-type writeWindow struct{ limit, used int }
+//
+// Each group has a limit of its own, because the quick responses of a nearby leader say nothing
+// about the connection to another one.
+type writeWindow struct{ used int }
 
 // hasRoom reports whether a group, which is one of so many, may send another write. Each group can
 // use its share, so that one without a leader does not stop the others.
 func (w *writeWindow) hasRoom(g *group, groups int) bool {
-	return w.used < w.limit || g.writeBytes <= w.limit/groups
+	total := maxWriteBytes
+	switch {
+	case g.writeLimit == 0:
+		total = initialWriteBytes
+	case g.writeBytes >= g.writeLimit:
+		total = minWriteBytes
+	}
+	return w.used < total || g.writeBytes <= total/groups
 }
 
 // charge counts a write until it is released.
 func (w *writeWindow) charge(o *op) {
 	w.used += o.smallBytes
 	o.group.writeBytes += o.smallBytes
-	o.windowUsed = w.used
+	o.windowUsed = o.group.writeBytes
 }
 
 // releaseWrite reverses writeWindow.charge, if the operation was charged.
@@ -45,22 +58,26 @@ func (c *Core) releaseWrite(o *op) {
 	}
 }
 
-// observe adapts the limit to the latency of a write.
+// observe adapts the limit of a write's group to its latency.
 func (w *writeWindow) observe(o *op, latency time.Duration) {
 	// A window that was hardly used says little about the capacity.
-	if o.windowUsed >= minWriteBytes/2 && o.smallBytes > 0 {
+	if max(o.windowUsed, w.used) >= minWriteBytes/2 && o.windowUsed > 0 && o.smallBytes > 0 {
 		target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
-		w.limit = min(max(flow.Scale(o.windowUsed, latency, target), minWriteBytes), maxWriteBytes)
+		o.group.writeLimit = max(flow.Scale(o.windowUsed, latency, target), 1)
 	}
 }
 
-// expiredInFlight handles an operation whose deadline has passed without a response. That frees its
-// place for the next one, although its request may still be on the way, so the throttled operations
-// would otherwise all be sent, and all too late.
-func (c *Core) expiredInFlight(now env.Instant, o *op) {
+// noteExpiry handles an operation that is given up, if its time is over. It may have been canceled,
+// because the caller's context often ends before the timer does. Its place goes to the next
+// operation although its request may still be on the way, so the throttled operations would
+// otherwise all be sent, and all too late.
+func (c *Core) noteExpiry(now env.Instant, o *op) {
+	if o.giveUpAt() > now.Add(deadlineSlack) || o.cur.id == 0 && !o.throttled() {
+		return
+	}
 	c.shedder.Expired(now, o.deadline.Sub(o.submitted))
-	if o.windowUsed >= minWriteBytes/2 {
-		c.writes.limit = min(c.writes.limit, max(o.windowUsed/2, minWriteBytes))
+	if half := o.windowUsed / 2; half > 0 {
+		o.group.writeLimit = min(cmp.Or(o.group.writeLimit, half), half)
 	}
 }
 
