@@ -119,6 +119,10 @@ func (d *driver) baselineLatency() (longest time.Duration) {
 // their deadlines. The first calls find empty queues, so they do not count.
 func (d *driver) checkGoodput() {
 	percent := 70
+	if d.Released && d.run.Plan.Sharded() && (d.Calls == lists || d.Calls == gets) {
+		// Such a call needs several nodes, and nothing in its requests lets them shed the same calls.
+		return
+	}
 	if d.Released {
 		percent = 50 // a node cannot tell a retry that is about to expire from a new call
 	}

@@ -42,12 +42,11 @@ const copyShift = 48
 // sending takes over a request that the core is about to send.
 func (r *resender) sending(s core.Send) {
 	left := r.callTimeout
-	if m := s.Request.ProtoReflect(); m.Descriptor().Fields().ByName("timeout_ms") != nil {
-		if f := m.Descriptor().Fields().ByName("timeout_ms"); m.Has(f) {
-			left = time.Duration(m.Get(f).Uint()) * ms
-			m.Clear(f)
-		}
+	if s.Request.TimeoutMs != 0 {
+		left = time.Duration(s.Request.TimeoutMs) * ms
 	}
+	s.Request.TimeoutMs = 0
+	s.Request.Resent = false
 	s.Request = proto.CloneOf(s.Request)
 	q := &resent{Send: s, id: s.Request.Id, deadline: r.world.Now().Add(left), timeout: time.Second, backoff: 10 * ms}
 	r.pending[q.id] = q
