@@ -1,0 +1,144 @@
+package inprocess
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+)
+
+// loadedFrontEnd is a client that writes, and holds a lease on the same connection.
+type loadedFrontEnd struct {
+	put func(ctx context.Context, key []byte) error
+	// checkLease returns an error if the lease has been lost.
+	checkLease func() error
+}
+
+// frontEndDialer returns a client of a node, which is closed when ctx ends.
+type frontEndDialer func(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error)
+
+var loadedFrontEnds = map[string]frontEndDialer{"Go": loadedGoClient, "Store": loadedStore, "Redis": loadedRedis, "etcd": loadedEtcd}
+
+var loadValue = bytes.Repeat([]byte{'v'}, 8<<10)
+
+const loadedLeaseTTL = 5 * time.Second
+
+// keepRenewing renews a lease until that fails or ctx ends, and returns its checkLease.
+func keepRenewing(ctx context.Context, renew func() error) func() error {
+	ctx, lose := context.WithCancelCause(ctx)
+	go func() {
+		for sleep.For(ctx, loadedLeaseTTL/3) {
+			if err := renew(); err != nil {
+				lose(fmt.Errorf("renewing the lease: %w", err))
+			}
+		}
+	}()
+	return func() error { return context.Cause(ctx) }
+}
+
+func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd, error) {
+	c, err := client.Dial(ctx, from.Config())
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = c.Close() })
+	lock, err := c.Lock(ctx, "load", client.LockOptions{TTL: loadedLeaseTTL})
+	return &loadedFrontEnd{
+		put: func(ctx context.Context, key []byte) error {
+			_, err := c.Put(ctx, key, loadValue)
+			return err
+		},
+		checkLease: lock.Err,
+	}, err
+}
+
+func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+	conn, err := from.DialGRPC(n)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	store := storepb.NewStoreClient(conn)
+	granted, err := store.GrantLease(ctx, &storepb.GrantLeaseRequest{TtlMs: uint64(loadedLeaseTTL.Milliseconds())})
+	if err != nil {
+		return nil, err
+	}
+	return &loadedFrontEnd{
+		put: func(ctx context.Context, key []byte) error {
+			_, err := store.Put(ctx, &storepb.PutRequest{Key: key, Value: loadValue})
+			return err
+		},
+		checkLease: keepRenewing(ctx, func() error {
+			_, err := store.KeepAlive(ctx, &storepb.KeepAliveRequest{Lease: granted.Lease})
+			return err
+		}),
+	}, nil
+}
+
+func loadedKeyspaceAddress(n *Node) string { return netip.AddrPortFrom(n.ip, etcdPort+1).String() }
+
+func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+	c, err := etcdtest.Dial(loadedKeyspaceAddress(n), from.Dial)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, c.Close)
+	grant := &etcdpb.LeaseGrantRequest{ID: 1, TTL: int64(loadedLeaseTTL / time.Second)}
+	if err := c.Call(ctx, etcdtest.Grant, grant, &etcdpb.LeaseResponse{}); err != nil {
+		return nil, err
+	}
+	return &loadedFrontEnd{
+		put: func(ctx context.Context, key []byte) error {
+			return c.Call(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: key, Value: loadValue}, &etcdpb.PutResponse{})
+		},
+		checkLease: keepRenewing(ctx, func() error {
+			resp := &etcdpb.LeaseResponse{}
+			err := c.Call(ctx, etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: grant.ID}, resp)
+			if err == nil && resp.TTL <= 0 {
+				return errors.New("it has expired")
+			}
+			return err
+		}),
+	}, nil
+}
+
+// loadedRedis has a pool of connections with one command each, and no lease.
+func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+	idle := make(chan net.Conn, 1<<14)
+	put := func(ctx context.Context, key []byte) (err error) {
+		var conn net.Conn
+		select {
+		case conn = <-idle:
+		default:
+			conn, err = from.Dial(ctx, n.RedisAddress())
+			if err != nil {
+				return err
+			}
+			context.AfterFunc(open, func() { _ = conn.Close() })
+		}
+		deadline, _ := ctx.Deadline()
+		_ = conn.SetDeadline(deadline)
+		// If the write fails, so does the read.
+		fmt.Fprintf(conn, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(loadValue), loadValue)
+		reply, err := bufio.NewReader(conn).ReadString('\n')
+		if err != nil {
+			return errors.Join(err, conn.Close())
+		}
+		idle <- conn
+		if reply != "+OK\r\n" {
+			return errors.New(reply)
+		}
+		return nil
+	}
+	return &loadedFrontEnd{put: put, checkLease: func() error { return nil }}, nil
+}
