@@ -5,35 +5,38 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 const leaseTTL = 5 * time.Second
 
-// holdLeases keeps a native lease and one of a keyspace alive. They use a client that also carries
-// load, as the leases of etcd's clients use the node's own client.
+// holdLeases keeps a native lease and one of a keyspace alive. The native one shares its client
+// with the load. The other does not, because nodes renew such leases through a separate client.
 func (d *driver) holdLeases() {
 	const nativeID = 1<<63 | 1
 	key := []byte("load/lease")
 	begin := core.Op{Kind: core.BeginLease, Key: key, Lease: nativeID, TTL: leaseTTL}
-	d.extend("native", begin, core.Renewal(nativeID, key), d.now()+leaseTTL)
+	d.extend(d.clients[0], "native", begin, core.Renewal(nativeID, key), d.now()+leaseTTL)
 
 	grant := &etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: 1, TTL: int64(leaseTTL / time.Second)}}
 	renew := &etcdpb.Command{Renew: []uint64{1}}
-	d.extend("keyspace", keyspaceOp(core.KeyspaceWrite, grant), keyspaceOp(core.KeyspaceWrite, renew), d.now()+leaseTTL)
+	coordination := newClient(d.run, d.Trial)
+	workload.MustStart(coordination.proc)
+	d.extend(coordination, "keyspace", keyspaceOp(core.KeyspaceWrite, grant), keyspaceOp(core.KeyspaceWrite, renew), d.now()+leaseTTL)
 }
 
 // extend submits op, which must succeed before the lease expires, and then renews the lease three
 // times per TTL.
-func (d *driver) extend(name string, op, renewal core.Op, expires time.Duration) {
+func (d *driver) extend(c *client, name string, op, renewal core.Op, expires time.Duration) {
 	sent := d.now()
-	d.clients[0].submit(op, expires-sent, func(ok bool, err error) {
+	c.submit(op, expires-sent, func(ok bool, err error) {
 		switch {
 		case d.now() >= d.judgeAt():
 		case !ok:
 			d.violate("isolation/lease", "the %s lease of %v is lost, although a renewal was sent at %v: %v", name, leaseTTL, sent, err)
 		default:
 			d.count("leases renewed", 1)
-			d.at(max(d.now(), sent+leaseTTL/3), func() { d.extend(name, renewal, renewal, sent+leaseTTL) })
+			d.at(max(d.now(), sent+leaseTTL/3), func() { d.extend(c, name, renewal, renewal, sent+leaseTTL) })
 		}
 	})
 }
