@@ -1,13 +1,15 @@
 package flow
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
 const (
-	// MinWindow is the smallest limit of a Window, and its limit before the first sample.
+	// MinWindow is the limit of a Window before the first sample. The limit falls below it only
+	// while requests wait.
 	MinWindow = 32 << 10
 	// maxWindow keeps estimates from overflowing.
 	maxWindow = 1 << 30
@@ -56,7 +58,7 @@ func (w *Window) Limit() int {
 	if w.probing {
 		return 0
 	}
-	return max(w.limit, MinWindow)
+	return cmp.Or(w.limit, MinWindow)
 }
 
 // Sample begins to measure the last request of a batch that has just started. inFlight is the cost
@@ -77,10 +79,13 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	// Requests complete in batches. The latency of one that arrived just before the end of a long
 	// batch would overstate the rate.
 	estimate := Scale(s.inFlight, now.Sub(s.busySince), w.target())
+	if !backlogged {
+		estimate = max(estimate, MinWindow)
+	}
 	w.busySince = now
 	saturated := w.latency > w.target()*2/3 && !s.alone
 	if saturated || estimate > w.limit || !w.probing && now.Sub(w.limitAt) > keepLimitFor {
-		w.limit = estimate
+		w.limit = max(estimate, 1)
 		w.limitAt = now
 	}
 

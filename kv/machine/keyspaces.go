@@ -19,7 +19,7 @@ type keyspaceTable struct {
 }
 
 func (t *keyspaceTable) load() (err error) {
-	t.Set, err = keyspace.Open(t.store.engine, t.store.keys.key(nil, kindKeyspace))
+	t.Set, err = keyspace.Open(keyspaceReader{t.store}, t.store.keys.key(nil, kindKeyspace))
 	return keyspaceError(err)
 }
 
@@ -62,6 +62,15 @@ func (t *keyspaceTable) overdue() bool { return int64(t.Due()) <= t.leases.clock
 // 1970, which is also what a floor of versions is. It finishes the loads of the given restore.
 func (t *keyspaceTable) raise(wall, restore uint64) error {
 	return keyspaceError(t.Raise(wall, restore, t.now(), keyspaceWriter{t.store}))
+}
+
+// keyspaceReader implements env.Reader, and lets the store count the scanned records.
+type keyspaceReader struct{ store *store }
+
+func (r keyspaceReader) Get(key []byte) ([]byte, bool, error) { return r.store.engine.Get(key) }
+
+func (r keyspaceReader) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	return r.store.scanRecords(lo, hi, fn)
 }
 
 // keyspaceWriter implements keyspace.Writer. The hash leaves out the group and the image.

@@ -69,6 +69,22 @@ func TestApplyingStopsWhenResultsAreLarge(t *testing.T) {
 	}
 }
 
+// Goal: a burst of small entries that scan many keys does not share one apply job.
+func TestApplyingStopsAfterLongScans(t *testing.T) {
+	r, _ := newLargeRig(t, feature.LevelBounds)
+	for i := range 1000 {
+		r.do(put(0, 0, "k"+string(rune(i+1)), "v"))
+	}
+	check := apply(0, 0, kvop.Op{Kind: kvop.CheckRange, Key: []byte("k"), RangeArgs: &kvop.RangeArgs{Expect: kvop.Digest{Count: 1000}}})
+	var entries []raft.Entry
+	for i := range uint64(50) {
+		entries = append(entries, raft.Entry{Index: uint64(len(r.log)) + 1 + i, Term: 3, Data: machine.AppendCommand(nil, &check)})
+	}
+	results, err := r.m.ApplyUpTo(100<<10, entries, nil)
+	require.NoError(t, err)
+	require.Len(t, results, 3)
+}
+
 // Goal: MACH-19, a session with large unacknowledged results waits for acknowledgements, but only
 // with commands that ask for values, and never with its lowest number.
 func TestLargeResultsWaitForAcknowledgements(t *testing.T) {

@@ -44,7 +44,7 @@ func (c *rangeChecker) holds(op *kvop.Op) (bool, error) {
 // first thus does not depend on how the entries were divided into batches (MACH-8).
 func (s *store) eachKey(r kvop.Range, fn func(key, value []byte, version uint64) bool) error {
 	pending := s.overlay.writtenIn(r)
-	return eachMerged(s.keys, s.engine.Scan, r, keyOrder{}, pending, fn)
+	return eachMerged(s.keys, s.scanRecords, r, keyOrder{}, pending, fn)
 }
 
 // writtenIn returns the newest write of each key in a range.

@@ -201,8 +201,18 @@ func (s *store) isEmpty() (bool, error) {
 func (s *store) getRecord(key []byte) (value []byte, found bool, err error) { return s.engine.Get(key) }
 
 func (s *store) scanRecords(lo, hi []byte, fn func(key, value []byte) bool) error {
-	return s.engine.Scan(lo, hi, fn)
+	scanned := 0
+	err := s.engine.Scan(lo, hi, func(key, value []byte) bool {
+		scanned++
+		return fn(key, value)
+	})
+	s.produced += scannedRecordBytes * max(scanned-freeScannedRecords, 0)
+	return err
 }
+
+// A small entry may scan many records and return nothing. Long scans therefore count towards
+// store.produced, or a burst of such entries would share one apply job, and look like a hang.
+const scannedRecordBytes, freeScannedRecords = 64, 256
 
 // eachRecord calls fn for every record of a kind, in key order, until fn returns an error. The
 // record is only valid during the call.

@@ -64,11 +64,9 @@ func TestWritesInTheBacklogGetTruthfulResponses(t *testing.T) {
 // Goal: NODE-36, a write that expires in the backlog is not proposed, and the node says that it is
 // overloaded until the waits are short again.
 func TestExpiredWritesAreShedAndReported(t *testing.T) {
-	r := newRig(t, 1)
-	r.tickAfter(time.Second)
-	r.settle()
+	r := newRig(t, 1).lead()
 	write := func(timeoutMs uint32) *call {
-		req := putting("k", strings.Repeat("v", flow.MinWindow))
+		req := putting(fmt.Sprint(timeoutMs), strings.Repeat("v", flow.MinWindow))
 		req.TimeoutMs = timeoutMs
 		return r.call(req)
 	}
@@ -79,7 +77,9 @@ func TestExpiredWritesAreShedAndReported(t *testing.T) {
 
 	require.Equal(t, kvpb.Reason_WAITED_TOO_LONG, impatient.responses[0].Reason)
 	require.Equal(t, kvpb.Code_OVERLOADED, released.code())
-	require.Equal(t, started.responses[0].Index+1, patient.responses[0].Index)
+	require.Equal(t, kvpb.Code_OK, started.code())
+	require.Equal(t, kvpb.Code_OK, patient.code())
+	require.False(t, r.do(reading("500")).Results[0].Found)
 	require.EqualValues(t, 2, r.n.Counters().Shed)
 	require.Equal(t, "writes wait 1s for their turn", health.TooManyWrites.Find(r.n.Status().Problems).GetMessage())
 	r.now = r.now.Add(5 * time.Second)

@@ -119,8 +119,11 @@ func (s *Server) registerNode() {
 		ConstLabels: prometheus.Labels{"version": validUTF8(s.cfg.Version), "go": runtime.Version()},
 	})
 	info.Set(1)
+	stalls := prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "holdfast_engine_write_stalls_total", Help: "Times that the storage engine has stopped all writes because flushes or compactions were behind.",
+	}, func() float64 { return float64(s.engine.WriteStalls()) })
 	s.registry.MustRegister(
-		info, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, problemCollector{s},
+		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, problemCollector{s},
 		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},
 	)
 }
