@@ -166,3 +166,8 @@ func (c *Cluster) RepairDisk(id uint64) int {
 	n.diskBroken, n.diskFailed = false, n.diskFailed || failed > 0 && n.diskBroken
 	return failed
 }
+
+// DelaySyncs calls disk.Disk.DelaySyncs for a node. It requires Config.Disk.
+func (c *Cluster) DelaySyncs(id uint64, delay time.Duration) (end func() (syncs int)) {
+	return c.nodes[id-1].disk.DelaySyncs(delay)
+}

@@ -18,8 +18,8 @@ type Options struct {
 	Filesystem Filesystem
 	// Seed chooses what power losses leave.
 	Seed uint64
-	// PointsOnly makes a Disk that only finds crash points for kills. It saves nothing, leaves
-	// io_uring alone, and cannot lose power.
+	// PointsOnly makes a Disk that only finds crash points and delays syncs. It saves nothing,
+	// leaves io_uring alone, and cannot lose power.
 	PointsOnly bool
 }
 
@@ -38,6 +38,7 @@ type Disk struct {
 	// be seen, so it becomes durable at the thread's next call or at the end of the program.
 	syncing map[int]syncingWrite
 	broken  breakage
+	delays  []*syncDelay
 	// blind is the first failure to inspect a call (ROLLBACK-6).
 	blind error
 	// seen has the counts since the last power loss, and usage those of the whole run.

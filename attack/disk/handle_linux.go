@@ -130,6 +130,11 @@ const synchronousWrite = "write and sync"
 // beginSync reports whether a sync goes ahead, and is to be followed. t may be nil.
 func (r *request) beginSync(call, name string, t *target) bool {
 	d := r.disk
+	// A sync that waits has not begun, so a power loss can still take its data (ROLLBACK-2).
+	if pause := d.syncPause(r.call.Postponed); pause > 0 {
+		r.action = r.call.Postpone(pause)
+		return false
+	}
 	file := d.usage.of(name, false)
 	s, follow := r.arrive(call, file, true)
 	if !follow {

@@ -1,6 +1,9 @@
 package sandbox
 
-import "syscall"
+import (
+	"syscall"
+	"time"
+)
 
 // Handler chooses system calls and decides about them. Its methods are never called concurrently
 // for one Process.
@@ -27,7 +30,7 @@ type Rule struct {
 	Reject syscall.Errno
 }
 
-// Action is a Handler's decision about a call. Call.Return and Call.Fail return further actions.
+// Action is a Handler's decision about a call. The methods of Call return further actions.
 type Action int
 
 const (
@@ -41,6 +44,8 @@ const (
 	ContinueWithoutVDSO
 	// answer ends the call without executing it.
 	answer
+	// postpone leaves the thread waiting, and asks the Handler again later.
+	postpone
 )
 
 // Call is a system call that has not been executed yet. It is valid until Handle returns.
@@ -49,10 +54,13 @@ type Call struct {
 	Thread int
 	Number int
 	Args   [6]uint64
+	// Postponed is the time since the Handler first postponed the call, or 0 if it has not.
+	Postponed time.Duration
 
 	waiting func() bool
 	value   int64
 	errno   syscall.Errno
+	pause   time.Duration
 }
 
 // Waiting reports whether the thread still waits for the decision. If it does not, it was killed,
@@ -69,6 +77,13 @@ func (c *Call) Return(value int64) Action {
 func (c *Call) Fail(errno syscall.Errno) Action {
 	c.value, c.errno = 0, errno
 	return answer
+}
+
+// Postpone is the action that makes the thread wait, and passes the call to the Handler again after
+// a pause. The calls of other threads are handled in the meantime.
+func (c *Call) Postpone(pause time.Duration) Action {
+	c.pause = pause
+	return postpone
 }
 
 // Handlers combines handlers whose rules concern different calls. Each of them sees the calls of

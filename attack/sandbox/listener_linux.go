@@ -5,6 +5,8 @@ package sandbox
 import (
 	"errors"
 	"os"
+	"slices"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -36,6 +38,15 @@ type listener struct {
 	// Closing stop makes stopped readable, which ends serve.
 	stop, stopped int
 	done          chan error
+	// postponed is sorted by due time. It has at most one call for each thread.
+	postponed []pendingCall
+}
+
+// pendingCall is a call that was received and has no response yet.
+type pendingCall struct {
+	notification
+	// since is when the call was first postponed, and due is when the handler sees it again.
+	since, due time.Time
 }
 
 // listen takes over a filter's listener, unless it fails.
@@ -58,7 +69,11 @@ func listen(fd int, handler Handler) (*listener, error) {
 func (l *listener) serve() error {
 	fds := []unix.PollFd{{Fd: int32(l.fd), Events: unix.POLLIN}, {Fd: int32(l.stopped), Events: unix.POLLIN}}
 	for {
-		_, err := unix.Poll(fds, -1)
+		timeout, err := l.servePostponed()
+		if err != nil {
+			return os.NewSyscallError("seccomp ioctl", err)
+		}
+		_, err = unix.Poll(fds, timeout)
 		switch {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
@@ -80,13 +95,53 @@ func (l *listener) serveCall() error {
 	if err := l.ioctl(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&n)); err != nil {
 		return err
 	}
-	call := &Call{Thread: int(n.thread), Number: int(n.number), Args: n.args, waiting: func() bool {
-		return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&n.id)) == nil
-	}}
+	return l.decide(pendingCall{notification: n})
+}
+
+// servePostponed passes the calls that are due to the handler. It returns the timeout for the next
+// poll in milliseconds, or -1 for none.
+func (l *listener) servePostponed() (timeout int, err error) {
+	if len(l.postponed) == 0 {
+		return -1, nil
+	}
+	for now := time.Now(); len(l.postponed) > 0; {
+		next := l.postponed[0]
+		if !next.due.Before(now) {
+			return int(next.due.Sub(now).Milliseconds()) + 1, nil
+		}
+		l.postponed = l.postponed[1:]
+		if !l.waiting(next.id) {
+			continue // The thread was killed.
+		}
+		if err := l.decide(next); err != nil && !errors.Is(err, unix.ENOENT) {
+			return 0, err
+		}
+	}
+	return -1, nil
+}
+
+func (l *listener) waiting(id uint64) bool {
+	return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&id)) == nil
+}
+
+// decide asks the handler about a call, and carries out its action.
+func (l *listener) decide(n pendingCall) error {
+	call := &Call{Thread: int(n.thread), Number: int(n.number), Args: n.args, waiting: func() bool { return l.waiting(n.id) }}
+	if !n.since.IsZero() {
+		call.Postponed = time.Since(n.since)
+	}
 	reply := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	send := func() error { return l.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply)) }
 	switch l.handler.Handle(call) {
 	case Block:
+		return nil
+	case postpone:
+		if n.since.IsZero() {
+			n.since = time.Now()
+		}
+		n.due = time.Now().Add(call.pause)
+		l.postponed = append(l.postponed, n)
+		slices.SortFunc(l.postponed, func(a, b pendingCall) int { return a.due.Compare(b.due) })
 		return nil
 	case ContinueWithoutVDSO:
 		return hideVDSO(call, send)

@@ -96,9 +96,23 @@ func (p *Process) signal(pid int, descendants []int, sig syscall.Signal) {
 		return
 	}
 	if parent := parentOf(pid); parent == p.guard || slices.Contains(descendants, parent) {
-		_ = handle.Signal(sig)
+		err := handle.Signal(sig)
+		if err == nil && sig == syscall.SIGSTOP {
+			stopThreads(pid)
+		}
 	}
 	_ = handle.Release()
+}
+
+// stopThreads sends SIGSTOP to each thread of a process. The kernel gives a signal for the process
+// to only one thread, which does not act on it while its call is postponed or blocked.
+func stopThreads(pid int) {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	for _, thread := range threads {
+		if id, err := strconv.Atoi(thread.Name()); err == nil {
+			_ = syscall.Tgkill(pid, id, syscall.SIGSTOP) // The thread may have ended.
+		}
+	}
 }
 
 // pause repeats until a scan finds no process that was not already seen stopped before the scan,
