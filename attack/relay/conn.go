@@ -145,6 +145,9 @@ func (n *Net) detain(ctx context.Context, link Link, hold Hold, c *chunk, last *
 		}
 		*last = due
 	}
+	if rule.Shared && rule.BytesPerSecond > 0 && !n.transmit(ctx, link, hold, rule, c) {
+		return false
+	}
 	for counted := false; ; {
 		rule, changed := n.rule(link)
 		if rule.Hold&hold == 0 {
@@ -171,7 +174,7 @@ func (r *Rule) due(c *chunk, last time.Time) time.Time {
 	if (r.Delay > 0 || r.Jitter > 0) && due.Before(last) {
 		due = last
 	}
-	if r.BytesPerSecond > 0 {
+	if r.BytesPerSecond > 0 && !r.Shared {
 		free := last.Add(time.Duration(len(c.data)) * time.Second / time.Duration(r.BytesPerSecond))
 		if first := c.read.Add(free.Sub(last)); free.Before(first) {
 			free = first // the line was idle

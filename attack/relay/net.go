@@ -22,6 +22,8 @@ type Net struct {
 	rules   map[Link]Rule
 	effects map[Link]*Effects
 	conns   map[*conn]struct{}
+	// busyUntil has the time at which each line will have sent the chunks that it has accepted.
+	busyUntil map[line]time.Time
 	// changed is closed, and replaced, when a rule changes.
 	changed chan struct{}
 }
@@ -30,7 +32,7 @@ type Net struct {
 func New(owner func(ours net.Conn) uint64) *Net {
 	n := &Net{
 		owner: owner, rules: make(map[Link]Rule), effects: make(map[Link]*Effects), conns: make(map[*conn]struct{}),
-		changed: make(chan struct{}),
+		busyUntil: make(map[line]time.Time), changed: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n

@@ -31,6 +31,9 @@ type Rule struct {
 	Hold Hold
 	// Cut resets the connections there are, and each new one.
 	Cut bool
+	// Shared applies BytesPerSecond to all that one process sends to the other over links with this
+	// limit, instead of to each connection.
+	Shared bool
 }
 
 // Effects counts what the rules of a link did (PROXY-2).
