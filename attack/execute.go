@@ -76,15 +76,20 @@ func (t *Test) checkFaults(network cluster.Network) error {
 	for _, f := range t.Faults {
 		var err error
 		switch {
-		case f.Kind.CutsPower():
+		case f.Kind.CutsPower() || f.Kind == nemesis.SlowSync || f.Kind == nemesis.HangSync:
 			err = cluster.CheckPower()
 		case f.Kind == nemesis.Clock:
 			err = cluster.CheckClocks()
-		case (f.Kind == nemesis.Partition || f.Kind == nemesis.Delay) && t.Nodes > 1:
+		case (f.Kind == nemesis.Partition || f.Kind == nemesis.Delay || f.Kind == nemesis.Throttle) && t.Nodes > 1:
 			err = cluster.CheckLinks(network)
 		}
 		if err != nil {
 			return fmt.Errorf("%w, because of its fault %s: %w", ErrUnavailable, f.Kind, err)
+		}
+	}
+	if t.Bandwidth != "" && t.Nodes > 1 {
+		if err := cluster.CheckLinks(network); err != nil {
+			return fmt.Errorf("%w, because of its setting bandwidth: %w", ErrUnavailable, err)
 		}
 	}
 	return nil
@@ -97,7 +102,7 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 	}
 	cfg := engine.Config{
 		Name: t.Name, Dir: dir, Driver: t.Client, Workload: w, Faults: t.plan(), Course: course.New(),
-		Clients: t.Clients, Rate: t.Rate, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
+		Clients: t.Clients, Rate: t.Rate, Load: t.Load, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
 		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), ExitHints: exitHints,
 		Settings: t.settings(network), Log: t.Log, Progress: t.Progress,
 	}
@@ -130,6 +135,9 @@ func (t *Test) settings(network cluster.Network) []report.Section {
 		{Name: "for", Value: t.For.String()},
 		{Name: "rate", Value: fmt.Sprint(t.Rate)},
 		{Name: "timeout", Value: t.Timeout.String()},
+	}
+	if t.Bandwidth != "" {
+		facts = append(facts, report.Fact{Name: "bandwidth", Value: t.Bandwidth})
 	}
 	return []report.Section{{Title: "Test", Facts: facts}}
 }

@@ -31,7 +31,8 @@ var exitHints = map[string]string{
 // system is the cluster that a Test describes. It implements engine.Servers.
 type system struct {
 	*cluster.Cluster
-	test *Test
+	test    *Test
+	network nemesis.Network
 	// scope has the addresses at which clients reach the nodes.
 	scope     *template.Scope
 	clientLog *process.Log
@@ -56,7 +57,10 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	if err != nil {
 		return nil, err
 	}
-	s := &system{Cluster: c, test: t, scope: t.scope(c.Layout(), false)}
+	s := &system{Cluster: c, test: t, network: c.Net(), scope: t.scope(c.Layout(), false)}
+	if t.Bandwidth != "" {
+		s.network = nemesis.Limit(c.Net(), t.Nodes, t.Bandwidth)
+	}
 	if s.clientLog, err = process.CreateLog(filepath.Join(dir, "clients.log")); err != nil {
 		return nil, errors.Join(err, c.Close(false))
 	}
@@ -76,7 +80,8 @@ func (t *Test) losesPower() bool {
 // diskOptions returns how the files of the nodes are followed, or nil if they are not. On a machine
 // that cannot follow them, kills come at random times.
 func (t *Test) diskOptions() *disk.Options {
-	if !t.losesPower() && (!t.lists(nemesis.Kill) || cluster.CheckPower() != nil) {
+	required := t.losesPower() || t.lists(nemesis.SlowSync) || t.lists(nemesis.HangSync)
+	if !required && (!t.lists(nemesis.Kill) || cluster.CheckPower() != nil) {
 		return nil
 	}
 	return &disk.Options{Filesystem: disk.Filesystem(t.Filesystem), Seed: t.Seed, PointsOnly: !t.losesPower()}
@@ -160,7 +165,10 @@ func (s *system) setUp(ctx context.Context, command string, log func(string)) er
 }
 
 func (s *system) Target() nemesis.Target {
-	target := nemesis.Target{Nodes: s.Cluster, Network: s.Net(), Power: s.Cluster, Disks: s.Cluster, Crashes: s.Cluster, DiskErrors: s.Cluster, Clocks: s.Cluster}
+	target := nemesis.Target{
+		Nodes: s.Cluster, Network: s.network, Power: s.Cluster, Disks: s.Cluster, Crashes: s.Cluster, DiskErrors: s.Cluster,
+		Clocks: s.Cluster, Syncs: s.Cluster,
+	}
 	if s.test.Leader != "" {
 		target.Leader = s.leader
 	}

@@ -10,12 +10,15 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
 )
 
 type (
 	// Fault is a fault that is injected repeatedly.
 	Fault = nemesis.Fault
+	// SteadyLoad describes writes that are sent at a fixed rate, whether or not they get responses.
+	SteadyLoad = recovery.Load
 	// Result is how a run ended.
 	Result = engine.Result
 	// Progress is the state of a run.
@@ -48,6 +51,9 @@ type Test struct {
 	// Network says how the nodes are connected. The default is namespaces, or proxies if the
 	// machine has no namespaces and the test is written for proxies too.
 	Network cluster.Network `yaml:"network"`
+	// Bandwidth limits each direction between two nodes for the whole run, as in "10Mbit". In a
+	// cluster of one node, it limits the traffic of the clients.
+	Bandwidth string `yaml:"bandwidth"`
 	// PortRange has the numbers from which the ports are chosen. The default is "20000-31999".
 	PortRange string `yaml:"port-range"`
 	// Filesystem says what a power loss may leave: "ext4", which is the default, the stricter
@@ -65,6 +71,9 @@ type Test struct {
 	Rate float64 `yaml:"rate"`
 	// Timeout bounds each operation. The default is 2 s.
 	Timeout time.Duration `yaml:"timeout"`
+	// Load, if it is not nil, runs beside the workload, and the test checks that the server carries
+	// it again after the faults.
+	Load *SteadyLoad `yaml:"load"`
 
 	Faults []Fault `yaml:"faults"`
 	// Serial injects one fault at a time. By default, faults of different parts overlap.
@@ -115,6 +124,12 @@ func (t Test) withDefaults() Test {
 	t.PortRange = cmp.Or(t.PortRange, cluster.DefaultPorts.String())
 	t.Filesystem = cmp.Or(t.Filesystem, string(disk.Ext4))
 	t.Dir = cmp.Or(t.Dir, "runs")
+	if t.Load != nil {
+		t.Load = new(*t.Load) // The caller's settings stay as they are.
+		t.Load.Size = cmp.Or(t.Load.Size, 15)
+		t.Load.Timeout = cmp.Or(t.Load.Timeout, t.Timeout)
+		t.Load.Within = cmp.Or(t.Load.Within, time.Minute)
+	}
 	return t
 }
 

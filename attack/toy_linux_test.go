@@ -167,6 +167,7 @@ func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 	}{
 		{"none", "posix", crashes, verdict.Pass, ""},
 		{"none", "posix", []attack.Fault{{Kind: "sync-error"}, {Kind: "full-disk"}, {Kind: "clock"}}, verdict.Pass, ""},
+		{"none", "", []attack.Fault{{Kind: "slow-sync"}, {Kind: "hang-sync"}, {Kind: "throttle"}}, verdict.Pass, ""},
 		{"never-syncs-the-directory", "ext4", crashes, verdict.Pass, ""},
 		{"never-syncs-the-directory", "posix", crashes, verdict.Violated, "were lost"},
 		{"replies-before-it-syncs", "", crashes, verdict.Violated, "lost"},

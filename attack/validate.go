@@ -17,6 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/exec"
 	"github.com/holdfastdb/holdfast/attack/engine"
+	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/internal/suggest"
@@ -63,7 +65,7 @@ func (t Test) Validate() error {
 	t = t.withDefaults()
 	for _, check := range []func() error{
 		t.validateSizes, t.validateCluster, t.validatePortRange, t.validateFilesystem,
-		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.plan().Validate,
+		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.plan().Validate, t.validateBandwidth, t.validateLoad,
 	} {
 		if err := check(); err != nil {
 			return t.source.locate(err)
@@ -211,4 +213,50 @@ func (t *Test) validateClient() error {
 		return driver.Within(v.Validate(t.Ports, w.Kinds()), "client")
 	}
 	return nil
+}
+
+func (t *Test) validateBandwidth() error {
+	if t.Bandwidth == "" {
+		return nil
+	}
+	_, err := nemesis.ParseBandwidth(t.Bandwidth)
+	return driver.Within(err, "bandwidth")
+}
+
+func (t *Test) validateLoad() error {
+	l := t.Load
+	for i, f := range t.Faults {
+		var err error
+		switch {
+		case f.Kind == nemesis.Burst && l == nil:
+			err = errors.New("a burst adds to a steady load, so the test needs one, such as `load: {rate: 50}`")
+		case f.Kind == nemesis.Burst:
+			err = driver.Within(engine.CheckSize(f.Rate, t.For), "rate")
+		case (f.Kind == nemesis.Wipe || f.Kind == nemesis.Corrupt) && l != nil:
+			err = fmt.Errorf("a node may stay down after %s, but the load requires all nodes to recover: use two tests", f.Kind)
+		}
+		if err != nil {
+			return driver.Within(err, "faults", strconv.Itoa(i))
+		}
+	}
+	if l == nil {
+		return nil
+	}
+	err := cmp.Or(
+		// A lower rate has too few writes in the baseline to compare shares.
+		engine.CheckRange("rate", l.Rate, 10, 100_000),
+		engine.CheckRange("size", l.Size, 1, 1<<20),
+		engine.CheckRange("timeout", l.Timeout, time.Millisecond, maxTime),
+		engine.CheckRange("recover-within", l.Within, time.Second, maxTime),
+		engine.CheckSize(l.Rate, t.For+l.Within),
+	)
+	if inFlight := l.Rate * l.Timeout.Seconds(); err == nil && inFlight > recovery.MaxClients {
+		err = fmt.Errorf("%.0f writes could be in flight, and the limit is %d: lower the rate or the timeout", inFlight, recovery.MaxClients)
+	}
+	if v, ok := t.Client.(driver.Validator); ok && err == nil {
+		if unfit := v.Validate(t.Ports, []driver.Kind{driver.Write}); unfit != nil {
+			err = fmt.Errorf("the load needs a client that can write registers: %w", unfit)
+		}
+	}
+	return driver.Within(err, "load")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -74,6 +75,9 @@ type Config struct {
 	// together.
 	Clients int
 	Rate    float64
+	// Load, if it is not nil, adds a steady load and the check of the recovery. It has its defaults
+	// filled in.
+	Load *recovery.Load
 	// Timeout bounds each operation. Ready bounds the wait for the cluster to serve, both at the
 	// start and after the faults.
 	Timeout, Ready time.Duration
@@ -136,4 +140,6 @@ type Result struct {
 	Dir  string
 	Seed uint64
 	Took time.Duration
+	// Recovery says whether and when the server recovered. It is nil if the test has no steady load.
+	Recovery *recovery.Report
 }

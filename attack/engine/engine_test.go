@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -40,6 +41,9 @@ type memory struct {
 	closed bool
 	// real makes the system implement Servers.
 	real bool
+	// load is the steady load of the run, or nil, and queue executes its writes.
+	load  *recovery.Load
+	queue *queue
 }
 
 func (m *memory) locked(do func()) {
@@ -96,7 +100,10 @@ func (m *memory) Kill(context.Context, uint64) error {
 	return m.killErr
 }
 
-func (m *memory) do(_ context.Context, op driver.Op) (res driver.Result, err error) {
+func (m *memory) do(ctx context.Context, op driver.Op) (res driver.Result, err error) {
+	if op.Kind == driver.Write {
+		return res, m.queue.write(ctx)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.reply != nil {
@@ -130,10 +137,15 @@ func attack(t *testing.T, m *memory, interrupt time.Duration, faults ...nemesis.
 		if m.real {
 			system = servers{m}
 		}
+		plan := nemesis.Plan{Faults: faults, Nodes: 1, For: 20 * time.Second, Seed: 1}
+		if m.load != nil {
+			plan.For = 3 * time.Second
+			plan.Quiet = 2 * time.Second // That leaves room for one fault.
+		}
 		res, err = Run(ctx, Config{
 			Name: "memory", Dir: dir, System: system, Workload: w, Course: course.New(),
 			Driver: driver.Func(func(context.Context, driver.Env) (driver.Client, error) { return driver.ClientFunc(m.do), nil }),
-			Faults: nemesis.Plan{Faults: faults, Nodes: 1, For: 20 * time.Second, Seed: 1}, Clients: 3, Rate: 20,
+			Faults: plan, Load: m.load, Clients: 3, Rate: 20,
 			Timeout: time.Second, Ready: time.Minute,
 		})
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -42,6 +43,8 @@ type run struct {
 	excused int
 	// stuck is set if a node runs, but has not served after the faults.
 	stuck bool
+	// recovered is nil unless the run has a steady load.
+	recovered *recovery.Report
 }
 
 // Run executes an attack, and closes the System. It returns an error if the attack could not be
@@ -67,6 +70,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	for _, v := range r.found.Violations {
 		res.Explanations = append(res.Explanations, v.Message)
 	}
+	res.Recovery = r.recovered
 	res.OK, res.Failed, res.Unknown = r.recorder.counts()
 	// The data of the nodes is evidence for a violation or a stuck node, and waste otherwise.
 	err = r.System.Close(res.Verdict.Outcome == verdict.Violated || r.stuck)
@@ -84,6 +88,11 @@ func (r *run) attack(parent context.Context) error {
 	r.abort = abort
 	target := r.System.Target()
 	target.Clients = r.pauses
+	var load *recovery.Generator
+	if r.Load != nil {
+		load = r.newLoad(ctx)
+		target.Load = load
+	}
 	if err := errors.Join(r.Faults.Validate(), r.Faults.Check(target)); err != nil {
 		return err
 	}
@@ -91,7 +100,11 @@ func (r *run) attack(parent context.Context) error {
 		return err
 	}
 	defer r.watchExits(ctx)()
-	r.work(ctx, target)
+	if load == nil {
+		r.work(ctx, target)
+	} else {
+		r.underLoad(ctx, load, func() time.Time { return r.work(ctx, target) })
+	}
 	if ctx.Err() == nil {
 		r.writeFinally(ctx, target.Nodes)
 	}
@@ -132,7 +145,7 @@ func (r *run) watchExits(ctx context.Context) (stop func()) {
 }
 
 // work runs the clients for as long as the faults are injected.
-func (r *run) work(ctx context.Context, target nemesis.Target) {
+func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time.Time) {
 	r.began = r.journal.begin()
 	r.journal.log(fmt.Sprintf("the cluster serves; %d clients run the workload %s for %v", r.Clients, r.Workload.Name(), r.Faults.For))
 	// An operation that is under way when the time is up may finish, so that its outcome is known.
@@ -161,6 +174,7 @@ func (r *run) work(ctx context.Context, target nemesis.Target) {
 	for _, s := range r.sessions {
 		s.healed = true
 	}
+	return injected.Ended
 }
 
 // eachSession calls do for all sessions side by side, and returns their errors in order.

@@ -47,7 +47,7 @@ func (r *run) save(res *Result, checked *workload.Checked) error {
 		os.WriteFile(filepath.Join(r.Dir, "schedule.txt"), []byte(r.Faults.Describe()), 0o644),
 	)
 	if checked.Write != nil {
-		err = errors.Join(err, checked.Write(r.Dir, workload.Page{
+		page := workload.Page{
 			Title: "attack on " + r.Name, Verdict: res.Verdict, Settings: r.Settings, Replay: r.Replay,
 			Facts: []report.Fact{
 				{Name: "workload", Value: r.Workload.Name()},
@@ -57,7 +57,11 @@ func (r *run) save(res *Result, checked *workload.Checked) error {
 				{Name: "seed", Value: fmt.Sprint(res.Seed)},
 				{Name: "took", Value: res.Took.Round(time.Second / 10).String()},
 			},
-		}))
+		}
+		if res.Recovery != nil {
+			page.Facts = append(page.Facts, report.Fact{Name: "recovery", Value: describeRecovery(res.Recovery)})
+		}
+		err = errors.Join(err, checked.Write(r.Dir, page))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot save the run, whose verdict is %q: %w", res.Verdict.Outcome, err)

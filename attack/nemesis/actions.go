@@ -167,6 +167,19 @@ func ShiftClocks(ctx context.Context, clocks Clocks, offset time.Duration, flick
 	return uint64(shift(0) - before)
 }
 
+// DelaySyncs delays the syncs of nodes until ctx ends, and returns the number of those syncs.
+func DelaySyncs(ctx context.Context, syncs Syncs, delay time.Duration, ids ...uint64) (delayed uint64) {
+	var ends []func() int
+	for _, id := range ids {
+		ends = append(ends, syncs.DelaySyncs(id, delay))
+	}
+	<-ctx.Done()
+	for _, end := range ends {
+		delayed += uint64(end())
+	}
+	return delayed
+}
+
 // Wipe kills a node until the fault ends, and removes its data. It returns the number of files that
 // it removed. A node that is down already is left alone.
 func (x *Executor) Wipe(ctx context.Context, a *Active, id uint64) int {

@@ -67,14 +67,26 @@ func (p Plan) describe(s Step) string {
 			return text + " (connections are reset)"
 		}
 		return text + " (connections stall)"
-	case Delay:
+	case Delay, Throttle:
 		switch {
 		case n == 1:
 			who += " and its clients"
 		case !everyNode:
 			who += " and " + others
 		}
+		if s.Kind == Throttle {
+			return fmt.Sprintf("traffic between %s is limited to %s/s", who, strings.TrimSuffix(s.Bandwidth, "/s"))
+		}
 		return fmt.Sprintf("traffic between %s is delayed by %v", who, s.Delay)
+	case SlowSync:
+		return fmt.Sprintf("each sync of %s takes %v longer", who, s.Delay)
+	case HangSync:
+		return "the syncs of " + who + " hang"
+	case Burst:
+		if rate := p.Faults[s.Fault].Rate; rate != 0 {
+			return fmt.Sprintf("the load rises by %v writes per second", rate)
+		}
+		return "the load rises to five times its rate"
 	case Kill:
 		return subject + " killed" + again
 	case Pause:

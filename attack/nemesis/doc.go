@@ -17,9 +17,9 @@
 //	           one. A node that has already exited is skipped.
 //	NEMESIS-4  A fault counts only by its effects: nodes that were killed or paused, bytes that
 //	           were held or delayed, connections that were reset, files that were damaged, calls
-//	           that failed, wrong times that were read. A power loss counts only if it killed a
-//	           node whose writes were seen. A listed fault that never had an effect makes the run
-//	           inconclusive (but see IdleNetwork).
+//	           that failed or waited, wrong times that were read, writes of a burst. A power loss
+//	           counts only if it killed a node whose writes were seen. A listed fault that never
+//	           had an effect makes the run inconclusive (but see IdleNetwork).
 //	NEMESIS-5  The link rules of overlapping faults add up, and the end of a fault undoes only
 //	           that fault. After healing, no link has a rule, no node or client is paused, and all
 //	           disks and clocks work.

@@ -34,6 +34,7 @@ type Executor struct {
 	baseline map[relay.Link]relay.Rule
 	active   []*Active
 	recorded int
+	lastEnd  time.Time
 	evidence verdict.Evidence
 	errs     []error
 }
@@ -99,6 +100,9 @@ func (x *Executor) End(ctx context.Context, a *Active) {
 		}
 	}
 	x.course.Add(events.Event{Kind: events.FaultEnd, Fault: a.Number, Name: a.Name, Count: a.Effects})
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.lastEnd = time.Now()
 }
 
 // Heal ends all faults and removes the rules of all links. It does not start nodes that are down

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // fake is a cluster without processes. Like a real one, it rejects calls that do not fit the state
@@ -19,6 +20,8 @@ type fake struct {
 	down, paused map[uint64]bool
 	clientPaused bool
 	broken       map[uint64]bool
+	// delays has the delay of the syncs of each node.
+	delays map[uint64]time.Duration
 	// offset is the most recent shift of a clock.
 	offset  time.Duration
 	reads   int64
@@ -32,15 +35,15 @@ type fake struct {
 }
 
 func newFake(nodes int) *fake {
-	return &fake{nodes: nodes, down: map[uint64]bool{}, paused: map[uint64]bool{}, broken: map[uint64]bool{}, effects: map[relay.Link]relay.Effects{}}
+	return &fake{nodes: nodes, delays: map[uint64]time.Duration{}, down: map[uint64]bool{}, paused: map[uint64]bool{}, broken: map[uint64]bool{}, effects: map[relay.Link]relay.Effects{}}
 }
 
 func (f *fake) target() Target {
-	return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f, DiskErrors: f, Clocks: f}
+	return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f, DiskErrors: f, Clocks: f, Syncs: f, Load: f}
 }
 
 func (f *fake) healthy() bool {
-	return len(f.down) == 0 && len(f.paused) == 0 && len(f.rules) == 0 && !f.clientPaused && len(f.broken) == 0 && f.offset == 0
+	return len(f.down) == 0 && len(f.paused) == 0 && len(f.rules) == 0 && !f.clientPaused && len(f.broken) == 0 && f.offset == 0 && len(f.delays) == 0
 }
 
 func (f *fake) call(op string, id uint64, down bool) error {
@@ -115,7 +118,7 @@ func (f *fake) Set(rules map[relay.Link]relay.Rule) {
 			e.Reset += f.amount()
 		case r.Hold != 0:
 			e.Held += f.amount()
-		case r.Delay > 0:
+		case r.Delay > 0 || r.BytesPerSecond > 0:
 			e.Late += f.amount()
 		}
 		f.effects[l] = e
@@ -158,6 +161,21 @@ func (f *fake) ShiftClock(_ uint64, offset time.Duration) int64 {
 	}
 	f.offset = offset
 	return f.reads
+}
+
+func (f *fake) DelaySyncs(id uint64, delay time.Duration) func() int {
+	f.delays[id] = delay
+	f.calls = append(f.calls, fmt.Sprint("delay ", id, " ", delay))
+	return func() int {
+		delete(f.delays, id)
+		return int(f.amount())
+	}
+}
+
+func (f *fake) Burst(ctx context.Context, rate float64, duration time.Duration) int {
+	f.calls = append(f.calls, fmt.Sprint("burst ", rate, " ", duration))
+	sleep.For(ctx, duration)
+	return int(f.amount())
 }
 
 // crashing is a fake whose nodes take a while to serve after each start.

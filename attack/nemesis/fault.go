@@ -18,11 +18,15 @@ const (
 	SyncError   Kind = "sync-error"
 	FullDisk    Kind = "full-disk"
 	Clock       Kind = "clock"
+	SlowSync    Kind = "slow-sync"
+	HangSync    Kind = "hang-sync"
+	Throttle    Kind = "throttle"
+	Burst       Kind = "burst"
 )
 
 // Kinds returns all kinds of faults.
 func Kinds() []Kind {
-	return []Kind{Kill, Pause, Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock}
+	return []Kind{Kill, Pause, Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock, SlowSync, HangSync, Throttle, Burst}
 }
 
 // damages reports whether faults of the kind destroy data that was synced.
@@ -32,6 +36,12 @@ func (k Kind) crashes() bool { return k == Kill || k == PowerLoss }
 
 func (k Kind) failsDisk() bool { return k == SyncError || k == FullDisk }
 
+func (k Kind) delaysSyncs() bool { return k == SlowSync || k == HangSync }
+
+func (k Kind) affectsLinks() bool { return k == Partition || k == Delay || k == Throttle }
+
+func (k Kind) affectsClients() bool { return k == PauseClient || k == Burst }
+
 // CutsPower reports whether faults of the kind are a power loss, or end with one.
 func (k Kind) CutsPower() bool { return k == PowerLoss || k.failsDisk() }
 
@@ -39,9 +49,9 @@ func (k Kind) CutsPower() bool { return k == PowerLoss || k.failsDisk() }
 // down share a track (NEMESIS-2).
 func (k Kind) track() Kind {
 	switch k {
-	case Partition, Delay:
+	case Partition, Delay, Throttle:
 		return Partition
-	case Clock, PauseClient:
+	case Clock, PauseClient, SlowSync, Burst:
 		return k
 	}
 	return Kill
@@ -55,10 +65,15 @@ type Fault struct {
 	Nodes string `yaml:"nodes"`
 	// For is how long the fault lasts each time. By default that varies.
 	For time.Duration `yaml:"for"`
-	// Delay is the latency that the kind Delay adds in each direction.
+	// Delay is the latency that the kind Delay adds in each direction, or SlowSync to each sync.
 	Delay time.Duration `yaml:"delay"`
 	// Offset is how far the kind Clock shifts the clock. By default its size and its sign vary.
 	Offset time.Duration `yaml:"offset"`
+	// Bandwidth is the limit of the kind Throttle, such as "500kbit". The default is "1Mbit".
+	Bandwidth string `yaml:"bandwidth"`
+	// Rate is the number of writes per second that the kind Burst adds to the steady load. The
+	// default is four times the rate of that load.
+	Rate float64 `yaml:"rate"`
 }
 
 // Plan describes the faults of a run.
@@ -76,8 +91,8 @@ type Plan struct {
 	// drops them, instead of alternating between stalls and resets.
 	Messages bool
 	// Overlap gives the faults of the network, the nodes, the clocks and the clients a schedule
-	// each. A plan that destroys data has one schedule anyway, since a cluster that has lost a copy
-	// need not survive a second fault.
+	// each, and likewise slow syncs and bursts. A plan that destroys data has one schedule anyway,
+	// since a cluster that has lost a copy need not survive a second fault.
 	Overlap bool
 	// Series turns a crash of all nodes into a series of crashes, unless its fault has a duration.
 	// Nobody is left to notice how long the nodes are down. It needs Target.Crashes.

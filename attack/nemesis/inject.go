@@ -30,6 +30,8 @@ type Report struct {
 	Case verdict.Case
 	// Err is set if a fault could not be carried out (NEMESIS-3).
 	Err error
+	// Ended is when the last fault ended. It is zero if there was none.
+	Ended time.Time
 }
 
 // Inject applies the schedule of a plan to a target. It returns after Plan.For, or after the first
@@ -52,12 +54,12 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	in.x.Heal(ctx)
 	in.restartExited(ctx)
 
-	r := &Report{Case: verdict.Case{Evidence: *in.x.Evidence()}}
+	r := &Report{Case: verdict.Case{Evidence: *in.x.Evidence()}, Ended: in.x.lastEnd}
 	idle, ok := t.Network.(IdleNetwork)
 	unused := ok && idle.Unused()
 	for i, f := range p.Faults {
 		r.Case.Evidence.Add(p.Counter(i), 0)
-		if unused && (f.Kind == Partition || f.Kind == Delay) {
+		if unused && f.Kind.affectsLinks() {
 			continue
 		}
 		r.Case.Requirements = append(r.Case.Requirements, verdict.Requirement{
@@ -86,13 +88,15 @@ func (p Plan) Counter(i int) string {
 // effect says what counts as an effect of the kind (NEMESIS-4).
 func (k Kind) effect() string {
 	switch k {
-	case Partition, Delay:
+	case Partition, Delay, Throttle:
 		return "it counts only if there is traffic on the links that it affects"
 	case PowerLoss:
 		return "it counts only if it kills a node that has written to its data directory"
 	case Wipe, Corrupt:
 		return "it counts only if a running node has files in its data directory"
-	case SyncError:
+	case Burst:
+		return "it counts only if it sends a write"
+	case SyncError, SlowSync, HangSync:
 		return "it counts only if a node syncs a file in its data directory"
 	case FullDisk:
 		return "it counts only if a node creates or extends a file in its data directory"
@@ -189,6 +193,14 @@ func (in *injector) inject(ctx context.Context, s Step) {
 		shifted, cancel := context.WithTimeout(in.lasts, s.For)
 		defer cancel()
 		a.Effects = ShiftClocks(shifted, in.target.Clocks, s.Offset, s.Flicker, s.Nodes...)
+	case SlowSync, HangSync:
+		in.logf(s.Kind, "%s", in.plan.describe(s))
+		delayed, cancel := context.WithTimeout(in.lasts, s.For)
+		defer cancel()
+		a.Effects = DelaySyncs(delayed, in.target.Syncs, s.Delay, s.Nodes...)
+	case Burst:
+		in.logf(s.Kind, "%s", in.plan.describe(s))
+		a.Effects = uint64(in.target.Load.Burst(in.lasts, in.plan.Faults[s.Fault].Rate, s.For))
 	case SyncError, FullDisk:
 		in.failDisks(ctx, a, s)
 	default:
@@ -250,7 +262,7 @@ func (in *injector) findLeader(ctx context.Context, insist bool) (uint64, error)
 func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 	var details []string
 	switch s.Kind {
-	case Partition, Delay:
+	case Partition, Delay, Throttle:
 		in.x.Disturb(a, s.links(in.plan.Nodes), s.rule())
 	case Kill:
 		in.x.Kill(ctx, a, s.Nodes...)

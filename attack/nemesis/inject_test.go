@@ -77,6 +77,26 @@ func TestEveryKindIsInjectedLoggedAndUndone(t *testing.T) {
 	require.Equal(t, events.Healed, got.events[len(got.events)-1].Kind)
 }
 
+func TestFaultsOfSpeedAreInjectedAndALimitOutlastsThem(t *testing.T) {
+	p := once(
+		Fault{Kind: SlowSync, Nodes: "1,2", Delay: time.Second}, Fault{Kind: HangSync, Nodes: "3"},
+		Fault{Kind: Throttle, Nodes: "1", Bandwidth: "80 kbit/s"}, Fault{Kind: Burst, Rate: 500},
+	)
+	f := newFake(3)
+	target := f.target()
+	target.Network = Limit(f, 3, "10Mbit")
+	got := play(t, p, target, time.Hour)
+	require.Equal(t, verdict.Pass, got.outcome())
+	require.Equal(t, []string{"delay 1 1s", "delay 2 1s", "delay 3 " + disk.Forever.String(), "burst 500 6s"}, f.calls)
+	require.Contains(t, got.log, "throttle: traffic between node 1 and nodes 2, 3 is limited to 80 kbit/s")
+	require.Equal(t, got.events[7].At, got.Ended.UnixNano())
+	require.Len(t, f.rules, 6)
+	for _, rule := range f.rules {
+		require.Equal(t, 1_250_000, rule.BytesPerSecond)
+		require.True(t, rule.Shared)
+	}
+}
+
 func TestNoFaultsJustWait(t *testing.T) {
 	got := play(t, Plan{Nodes: 1, For: time.Minute}, Target{}, time.Hour)
 	require.NoError(t, got.Err)
@@ -90,7 +110,7 @@ func (n unusedNetwork) Unused() bool { return true }
 
 // NEMESIS-4.
 func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
-	for _, kind := range []Kind{Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock} {
+	for _, kind := range []Kind{Partition, Delay, PowerLoss, Wipe, Corrupt, PauseClient, SyncError, FullDisk, Clock, SlowSync, HangSync, Throttle, Burst} {
 		f := newFake(3)
 		f.idle = true
 		p, target := once(Fault{Kind: Kill}, Fault{Kind: kind}), f.target()
@@ -101,7 +121,7 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 		require.True(t, f.healthy(), kind)
 
 		target.Network = unusedNetwork{f}
-		require.Equal(t, kind == Partition || kind == Delay, play(t, p, target, time.Hour).outcome() == verdict.Pass, kind)
+		require.Equal(t, kind == Partition || kind == Delay || kind == Throttle, play(t, p, target, time.Hour).outcome() == verdict.Pass, kind)
 	}
 }
 
@@ -166,7 +186,7 @@ func TestCancellationReturnsAtOnce(t *testing.T) {
 		require.NoError(t, got.Err, kind)
 		require.Equal(t, during, got.took, kind)
 		require.Equal(t, verdict.Unknown, got.outcome(), kind)
-		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient, Clock}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
+		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient, Clock, SlowSync, HangSync, Throttle, Burst}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
 	}
 }
 

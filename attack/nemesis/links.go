@@ -35,6 +35,9 @@ func (s Step) rule() relay.Rule {
 	switch {
 	case s.Kind == Delay:
 		return relay.Rule{Delay: s.Delay}
+	case s.Kind == Throttle:
+		limit, _ := ParseBandwidth(s.Bandwidth) // The plan is valid.
+		return relay.Rule{BytesPerSecond: limit, Shared: true}
 	case s.Reset:
 		return relay.Rule{Cut: true}
 	}
@@ -49,6 +52,7 @@ func merge(a, b relay.Rule) relay.Rule {
 	a.Cut = a.Cut || b.Cut
 	if b.BytesPerSecond > 0 && (a.BytesPerSecond == 0 || b.BytesPerSecond < a.BytesPerSecond) {
 		a.BytesPerSecond = b.BytesPerSecond
+		a.Shared = b.Shared
 	}
 	return a
 }

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/attack/disk"
 )
 
 const (
@@ -21,6 +23,11 @@ const (
 	// By default the latency of a Delay is between lowLatency and highLatency.
 	lowLatency  = 20 * time.Millisecond
 	highLatency = 200 * time.Millisecond
+	// By default the delay of a SlowSync is between lowSyncDelay and highSyncDelay.
+	lowSyncDelay  = 50 * time.Millisecond
+	highSyncDelay = 500 * time.Millisecond
+	// defaultBandwidth is the limit of a Throttle.
+	defaultBandwidth = "1Mbit"
 	// By default the offset of a Clock is between lowOffset and highOffset.
 	lowOffset  = 100 * time.Millisecond
 	highOffset = 5 * time.Minute
@@ -46,8 +53,10 @@ type Step struct {
 	Bridge uint64
 	// Reset is set if a partition resets connections rather than stalling them.
 	Reset bool
-	// Delay is the latency of a Delay.
+	// Delay is the latency of a Delay, a SlowSync or a HangSync.
 	Delay time.Duration
+	// Bandwidth is the limit of a Throttle.
+	Bandwidth string
 	// Seed chooses the damage of a Corrupt.
 	Seed uint64
 	// Series is set if a crash is repeated for the whole duration, as fast as the nodes recover.
@@ -220,6 +229,12 @@ func (s *scheduler) draw(i int) Step {
 		step.Reset = (s.drawn[i]%len(selections)+s.drawn[i]/len(selections))%2 == 1
 	case Delay:
 		step.Delay = cmp.Or(f.Delay, s.between(lowLatency, highLatency))
+	case SlowSync:
+		step.Delay = cmp.Or(f.Delay, s.between(lowSyncDelay, highSyncDelay))
+	case HangSync:
+		step.Delay = disk.Forever
+	case Throttle:
+		step.Bandwidth = cmp.Or(f.Bandwidth, defaultBandwidth)
 	case Corrupt:
 		step.Seed = s.rand.Uint64()
 	case SyncError:
@@ -235,7 +250,7 @@ func (s *scheduler) draw(i int) Step {
 		}
 		step.Offset = cmp.Or(f.Offset, step.Offset)
 	}
-	if f.Kind != PauseClient {
+	if !f.Kind.affectsClients() {
 		s.aim(&step, s.nextSelection(i))
 	}
 	if s.plan.Series {

@@ -55,7 +55,7 @@ func TestSchedulesKeepTheirInvariants(t *testing.T) {
 				check(end <= p.For, "the fault ends in time")
 				check(!s.Reset || s.Kind == Partition && times[s.Fault] > 0, "the first partition stalls")
 				check(!s.Leader || p.HasLeader, "the leader can be found")
-				check((len(s.Nodes) == 0) == (s.Kind == PauseClient), "nodes are selected")
+				check((len(s.Nodes) == 0) == (s.Kind == PauseClient || s.Kind == Burst), "nodes are selected")
 				switch {
 				case s.Kind.CutsPower():
 					check(times[s.Fault] > 0 || len(s.Nodes) == p.Nodes, "the first power loss hits all nodes")

@@ -68,6 +68,19 @@ type DiskErrors interface {
 	RepairDisk(id uint64) (failed int)
 }
 
+// Syncs delays the syncs of nodes.
+type Syncs interface {
+	// DelaySyncs has the meaning of disk.Disk.DelaySyncs.
+	DelaySyncs(id uint64, delay time.Duration) (end func() (syncs int))
+}
+
+// Load is a steady load, whose clients send whether or not they get responses.
+type Load interface {
+	// Burst adds writes at a rate, or at a default rate if that is 0, for a duration or until ctx
+	// ends. It returns their number, without waiting for the responses.
+	Burst(ctx context.Context, rate float64, duration time.Duration) (writes int)
+}
+
 // Clocks are the wall clocks of the nodes.
 type Clocks interface {
 	// ShiftClock sets the distance of a node's clock from the true time. It returns how often the
@@ -102,6 +115,8 @@ type Target struct {
 	Crashes    Crashes
 	DiskErrors DiskErrors
 	Clocks     Clocks
+	Syncs      Syncs
+	Load       Load
 	// Leader returns the ID of the probable leader, or 0 if there is none at present.
 	Leader func(ctx context.Context) (uint64, error)
 }

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +18,8 @@ const (
 	maxDuration = 30 * 24 * time.Hour
 	maxOffset   = 10 * 365 * 24 * time.Hour
 )
+
+const maxBurstRate = 100_000
 
 // Validate returns the first mistake in the plan, as a *driver.SettingError.
 func (p Plan) Validate() error {
@@ -71,8 +74,16 @@ func (p Plan) validateFault(f Fault) error {
 		return err
 	}
 	switch {
-	case f.Delay != 0 && f.Kind != Delay:
-		return driver.Settingf("delay", "only the fault %q has a delay; to set the duration of %q, use for", Delay, f.Kind)
+	case f.Delay != 0 && f.Kind != Delay && f.Kind != SlowSync:
+		return driver.Settingf("delay", "only the faults %q and %q have a delay; to set the duration of %q, use for", Delay, SlowSync, f.Kind)
+	case f.Bandwidth != "" && f.Kind != Throttle:
+		return driver.Settingf("bandwidth", "only the fault %q has a bandwidth", Throttle)
+	case f.Rate != 0 && f.Kind != Burst:
+		return driver.Settingf("rate", "only the fault %q has a rate", Burst)
+	case f.Rate != 0 && !(f.Rate >= 1 && f.Rate <= maxBurstRate):
+		return driver.Settingf("rate", "rate must be between 1 and %d writes per second, but is %v", maxBurstRate, f.Rate)
+	case f.Kind == Burst && f.Nodes != "":
+		return driver.Settingf("nodes", "a burst is spread over all nodes, so it takes no nodes")
 	case f.Offset != 0 && f.Kind != Clock:
 		return driver.Settingf("offset", "only the fault %q has an offset", Clock)
 	case f.Offset.Abs() > maxOffset:
@@ -88,6 +99,9 @@ func (p Plan) validateFault(f Fault) error {
 	if err := checkDuration("delay", f.Delay); err != nil {
 		return err
 	}
+	if _, err := ParseBandwidth(cmp.Or(f.Bandwidth, defaultBandwidth)); err != nil {
+		return driver.Within(err, "bandwidth")
+	}
 	_, err := p.selections(f)
 	return driver.Within(err, "nodes")
 }
@@ -97,9 +111,9 @@ func (p Plan) Check(t Target) error {
 	for i, f := range p.Faults {
 		var lacks string
 		switch {
-		case (f.Kind == Partition || f.Kind == Delay) && t.Network == nil:
+		case f.Kind.affectsLinks() && t.Network == nil:
 			lacks = "its network is not under the control of the test"
-		case f.Kind.CutsPower() && t.Power == nil, f.Kind.failsDisk() && t.DiskErrors == nil:
+		case f.Kind.CutsPower() && t.Power == nil, f.Kind.failsDisk() && t.DiskErrors == nil, f.Kind.delaysSyncs() && t.Syncs == nil:
 			lacks = "the syncs of its nodes are not tracked"
 		case f.Kind == Clock && t.Clocks == nil:
 			lacks = "its clocks are not under the control of the test"
@@ -107,7 +121,9 @@ func (p Plan) Check(t Target) error {
 			lacks = "its nodes have no data directories"
 		case f.Kind == PauseClient && t.Clients == nil:
 			lacks = "its clients cannot be paused"
-		case f.Kind != PauseClient && f.Kind != Partition && f.Kind != Delay && t.Nodes == nil:
+		case f.Kind == Burst && t.Load == nil:
+			lacks = "it has no steady load"
+		case !f.Kind.affectsClients() && !f.Kind.affectsLinks() && t.Nodes == nil:
 			lacks = "its processes are not under the control of the test"
 		case f.Nodes == string(leader) && t.Leader == nil:
 			lacks = "its leader cannot be determined"

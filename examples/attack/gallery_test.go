@@ -54,6 +54,7 @@ var exhibits = []exhibit{
 	{"etcd-reads-control", "", etcd},
 	{"etcd-mutex", "mutual-exclusion/two-holders", etcd},
 	{"etcd-mutex-control", "", etcd},
+	{"etcd-burst", "", etcd},
 	{"postgres-commit", "durability/lost-writes", postgres},
 	{"postgres-commit-control", "", postgres},
 	{"postgres-skew", "serializable/G2", postgres},
@@ -71,6 +72,7 @@ var exhibits = []exhibit{
 	{"badger-directory", "process/died.*file does not exist for table", embedded},
 	{"holdfast-set", "", []string{"holdfast"}},
 	{"holdfast-register", "", []string{"holdfast"}},
+	{"holdfast-burst", "", []string{"holdfast"}},
 	{"holdfast-etcd", "", []string{"holdfast"}},
 }
 

@@ -1,4 +1,5 @@
-# Holdfast under every kind of fault, through its etcd port. The history must be linearizable.
+# Holdfast under every kind of fault except bursts, through its etcd port. The history must be
+# linearizable.
 nodes: 3
 ports: [etcd, peer]
 start: >
@@ -18,7 +19,10 @@ faults:
   - {kind: full-disk, for: 1s}
   - {kind: clock, for: 2s}
   - {kind: pause-client, for: 2s}
+  - {kind: slow-sync, for: 2s}
+  - {kind: hang-sync, for: 3s}
+  - {kind: throttle, bandwidth: 50kbit, for: 2s}
   - {kind: corrupt, nodes: [3], for: 1s}
   - {kind: wipe, nodes: [3], for: 1s}
-for: 75s
+for: 90s
 rate: 60

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/attack/engine"
+	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -53,6 +54,7 @@ type summary struct {
 	Failed       int               `json:"failed"`
 	Unknown      int               `json:"unknown"`
 	Dir          string            `json:"dir"`
+	Recovery     *recovery.Report  `json:"recovery,omitempty"`
 }
 
 // finish prints the verdict of a run, and returns the error with which the command ends.
@@ -62,7 +64,7 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 		return explain(err)
 	}
 	if t.json {
-		s := summary{res.Verdict, res.Summary, append([]string{}, res.Explanations...), map[string]string{}, res.Seed, res.OK, res.Failed, res.Unknown, res.Dir}
+		s := summary{res.Verdict, res.Summary, append([]string{}, res.Explanations...), map[string]string{}, res.Seed, res.OK, res.Failed, res.Unknown, res.Dir, res.Recovery}
 		for _, fact := range res.Coverage {
 			s.Coverage[fact.Name] = fact.Value
 		}
@@ -84,6 +86,10 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 			t.streams.Data("")
 		}
 		t.streams.Data("%-11s %s", fact.Name+":", harmless(fact.Value))
+	}
+	// The details have already explained a recovery that decided the verdict.
+	if r := res.Recovery; r != nil && !strings.Contains(strings.Join(res.Details(), "\n"), r.Explanation) {
+		t.streams.Data("%-11s %s", "recovery:", harmless(r.Explanation))
 	}
 	t.streams.Data("\nReport: %s", filepath.Join(res.Dir, engine.ReportFile))
 	return exit.Ended(res.Verdict.Outcome)

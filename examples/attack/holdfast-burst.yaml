@@ -1,0 +1,16 @@
+# Holdfast must recover from a burst while its load goes on. The load uses 60 % of the links between
+# the nodes, and the burst adds three seconds of work.
+nodes: 3
+ports: [etcd, peer]
+start: >
+  holdfast server --id {id} --peers {each "{id}={peer}"} --data {dir}/data
+  --new --etcd-listen test={etcd}
+client: etcd
+workload: register
+rate: 20
+bandwidth: 10Mbit
+load: {rate: 25, size: 30000, timeout: 5s, recover-within: 40s}
+faults: [{kind: burst, rate: 1200, for: 100ms}]
+# The run has room for exactly one burst.
+quiet: 2s
+for: 3s
