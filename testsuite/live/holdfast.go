@@ -58,7 +58,8 @@ func NewHoldfast(binary, dir string, p *plan.Plan, scale float64) (*Holdfast, er
 	has := func(kinds ...plan.FaultKind) bool {
 		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return slices.Contains(kinds, f.Kind) })
 	}
-	cfg.PowerLoss, cfg.Seed = has(plan.PowerLoss, plan.Blackout, plan.FailDisk, plan.FullDisk), p.Seed
+	cfg.PowerLoss = has(plan.PowerLoss, plan.Blackout, plan.FailDisk, plan.FullDisk, plan.SlowDisk, plan.StallDisk, plan.HangDisk)
+	cfg.Seed = p.Seed
 	cfg.Clocks = has(plan.ClockOffset, plan.ClockStrobe)
 	fleet, err := NewFleet(cfg)
 	if err != nil {

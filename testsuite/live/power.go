@@ -109,6 +109,11 @@ func (f *Fleet) RepairDisk(id uint64) int {
 	return f.node(id).disk.Repair()
 }
 
+// DelaySyncs calls disk.Disk.DelaySyncs for a node. It requires CanLosePower.
+func (f *Fleet) DelaySyncs(id uint64, delay time.Duration) (end func() (syncs int)) {
+	return f.node(id).disk.DelaySyncs(delay)
+}
+
 // excused reports whether a disk error may have stopped one of the starts of a node.
 func (c *Cluster) excused(id uint64, start int) bool {
 	c.mu.Lock()

@@ -33,7 +33,7 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 		for _, sharded := range []bool{false, true} {
 			p := Draw(seed, sharded)
 			for _, f := range p.Faults {
-				require.True(t, injectors[f.Kind] != nil || h.Changes(f.Kind) || f.Kind == plan.CrashClient || slices.Contains(shellFaults, f.Kind), f.Kind)
+				require.True(t, injectors[f.Kind] != nil || h.Changes(f.Kind) || f.Kind == plan.CrashClient || slices.Contains(slices.Concat(shellFaults, speedFaults), f.Kind), f.Kind)
 				kinds[f.Kind] = true
 			}
 			if seed >= 4 {
@@ -48,7 +48,7 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 			require.Equal(t, sharded, back.Sharded())
 		}
 	}
-	for _, k := range slices.Concat(anyCluster, oneGroup, partitions, shellFaults) {
+	for _, k := range slices.Concat(anyCluster, oneGroup, partitions, shellFaults, speedFaults) {
 		require.True(t, kinds[k], "%s is never drawn", k)
 	}
 }

@@ -20,6 +20,10 @@ func describeStore(rec *scenario.Record, p *plan.Plan, store target.Store) {
 			rec.Differently(f.Kind.Name, "as a cut between nodes: clients reach both sides")
 		case f.Kind == plan.AddNode && f.Param == 1:
 			rec.Differently(f.Kind.Name, "as a voter instead of a learner")
+		case f.Kind == plan.HangDisk:
+			if _, err := powered(store); err == nil {
+				rec.Differently(f.Kind.Name, "all syncs of the node hang, but only until the faults end")
+			}
 		case f.Kind == plan.PowerLoss || f.Kind == plan.Blackout:
 			if _, err := powered(store); err != nil {
 				rec.Differently(f.Kind.Name, fmt.Sprintf("as kill -9, which loses no unsynced data: %v", err))

@@ -31,6 +31,7 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	p := DrawRegisters(seed, sharded)
 	drawWorkloads(p, "")
 	drawShellFaults(p)
+	drawSpeedFaults(p)
 	if p.Restored != nil {
 		p.Restored = DrawRegisters(p.Restored.Seed, p.Restored.Sharded())
 		drawWorkloads(p.Restored, backups.Workload.Name())

@@ -55,10 +55,14 @@ func (n *nemesis) engine() scenario.Engine {
 		Injectors: map[plan.FaultKind]scenario.Injector{
 			plan.Kill: n.kill, plan.Pause: n.pause, plan.PowerLoss: n.powerLoss, plan.Blackout: n.blackout,
 			plan.Isolate: n.cut, plan.Split: n.cut, plan.OneWay: n.cut, plan.Bridge: n.cut, plan.Ring: n.cut, plan.Clog: n.cut,
+			plan.Throttle: n.throttle,
 		},
 	}
 	if n.disks() != nil {
 		e.Injectors[plan.FailDisk], e.Injectors[plan.FullDisk] = n.failDisk, n.failDisk
+		for _, kind := range []plan.FaultKind{plan.SlowDisk, plan.StallDisk, plan.HangDisk} {
+			e.Injectors[kind] = n.delaySyncs
+		}
 	}
 	if clocks, ok := store.(shiftable); ok && clocks.CanShiftClocks() {
 		e.Injectors[plan.ClockOffset], e.Injectors[plan.ClockStrobe] = n.shiftClock, n.shiftClock

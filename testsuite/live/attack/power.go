@@ -26,9 +26,10 @@ func powered(store target.Store) (target.Powered, error) {
 	return p, p.CanLosePower()
 }
 
-// trackedDisks is a store that chooses crash points, and whose disks can fail.
+// trackedDisks is a store that chooses crash points, and whose disks can fail or be slow.
 type trackedDisks interface {
 	faults.DiskErrors
+	faults.Syncs
 	AwaitCrashPoint(ctx context.Context, aim disk.Aim, ids ...uint64) (site string)
 	ArmStart(id uint64, aim disk.Aim)
 }

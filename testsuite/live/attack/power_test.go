@@ -94,8 +94,8 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterLostBytes))
 }
 
-// A node may stop after a disk error, but not lose or contradict anything, and wrong clocks do no
-// harm.
+// A node may stop after a disk error, but not lose or contradict anything, and wrong clocks, slow
+// disks and slow links do no harm.
 func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
 	t.Parallel()
 	binary := program(t)
@@ -110,12 +110,15 @@ func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
 	p.Faults = []plan.Fault{
 		{At: 100 * ms, For: 2 * time.Second, Kind: plan.ClockOffset, Targets: []int{1}, Param: -3600_000},
 		{At: 100 * ms, For: 2 * time.Second, Kind: plan.ClockStrobe, Targets: []int{2}, Param: 5000},
+		{At: 100 * ms, For: 2 * time.Second, Kind: plan.SlowDisk, Targets: []int{2}, Param: 20},
+		{At: 100 * ms, For: 2 * time.Second, Kind: plan.Throttle, Targets: []int{1}, Param: 100_000},
 		{At: 200 * ms, For: 700 * ms, Kind: plan.FailDisk, Leader: true, Targets: []int{1}},
 		{At: 2200 * ms, For: time.Second, Kind: plan.FullDisk, Targets: []int{3}},
+		{At: 3200 * ms, For: 700 * ms, Kind: plan.StallDisk, Leader: true, Targets: []int{1}},
 	}
 	require.NoError(t, p.Validate())
 	allHit := func(v *verdict.Verdict) bool {
-		return !slices.ContainsFunc(shellFaults, func(k plan.FaultKind) bool { return v.Evidence.Count(k.Counter()) == 0 })
+		return !slices.ContainsFunc(slices.Concat(shellFaults, speedFaults), func(k plan.FaultKind) bool { return v.Evidence.Count(k.Counter()) == 0 })
 	}
 	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
 		return res.Verdict.Outcome == verdict.Violated || res.Verdict.Outcome == verdict.Pass && allHit(&res.Verdict)
