@@ -7,8 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/internal/testport"
 )
@@ -38,11 +40,16 @@ type cluster struct {
 	shards []Shard
 	// value is what probes write.
 	value []byte
+	// links is nil unless the bandwidth between the servers is limited.
+	links *relay.Net
+	// launching guards serverOfPID. It is held during a launch, since a server may connect at once.
+	launching   sync.Mutex
+	serverOfPID map[int]uint64
 }
 
 // startCluster starts the servers with new data in dir, and then calls await.
 func startCluster(ctx context.Context, store Store, dir string, valueSize int, await func(*cluster, context.Context) error) (*cluster, error) {
-	c := &cluster{store: store, dir: dir, running: make([]*process, servers), value: make([]byte, valueSize)}
+	c := &cluster{store: store, dir: dir, running: make([]*process, servers), value: make([]byte, valueSize), serverOfPID: map[int]uint64{}}
 	addresses := make([]string, 2*servers)
 	for i := range addresses {
 		var err error
@@ -56,7 +63,15 @@ func startCluster(ctx context.Context, store Store, dir string, valueSize int, a
 		c.nodes = append(c.nodes, Node{
 			ID: id, Dir: filepath.Join(dir, fmt.Sprint(id)), Clients: addresses[:servers], Peers: addresses[servers:],
 		})
-		if err := c.launch(id); err != nil {
+	}
+	if store.bandwidth != "" {
+		if err := c.limitLinks(); err != nil {
+			c.stop()
+			return nil, err
+		}
+	}
+	for _, n := range c.nodes {
+		if err := c.launch(n.ID); err != nil {
 			c.stop()
 			return nil, err
 		}
@@ -79,9 +94,12 @@ func (c *cluster) startAnother(ctx context.Context, name string, await func(*clu
 
 // launch starts the server with an ID, on its existing data.
 func (c *cluster) launch(id int) error {
+	c.launching.Lock()
+	defer c.launching.Unlock()
 	p, err := startProcess(c.store.Command(c.nodes[id-1]), filepath.Join(c.dir, fmt.Sprintf("%d.log", id)))
 	if err == nil {
 		c.running[id-1] = p
+		c.serverOfPID[p.cmd.Process.Pid] = uint64(id)
 	}
 	return err
 }
@@ -91,6 +109,9 @@ func (c *cluster) stop() {
 		if p != nil {
 			p.kill()
 		}
+	}
+	if c.links != nil {
+		c.links.Close()
 	}
 	c.ports.Close()
 }

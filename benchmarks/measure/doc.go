@@ -6,8 +6,8 @@
 // the machine with the clients and with whatever else runs there, so CPU for each operation says
 // more than operations per second, and only ratios within one round count.
 //
-// This package imports only the standard library, so that it can be checked without downloading
-// the other stores. Package stores has their adapters.
+// This package imports none of the other stores, so that it can be checked without downloading
+// them. Package stores has their adapters.
 //
 // Contract, by number:
 //
@@ -17,4 +17,5 @@
 //	        killed, the servers die with it.
 //	MEAS-3  A measurement in which an operation failed is an error, not a result. The exception is
 //	        a call of the rate limiter for which the server gives up: it is repeated, and reported.
+//	        Overload, whose load is an open loop, counts only the puts that meet their deadlines.
 package measure

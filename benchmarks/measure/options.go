@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/attack/nemesis"
 )
 
 // Commands.
@@ -16,6 +18,7 @@ const (
 	Compare  = "compare"
 	Apps     = "apps"
 	Failover = "failover"
+	Overload = "overload"
 	Growth   = "growth"
 	Size     = "size"
 	Backup   = "backup"
@@ -40,6 +43,9 @@ type Options struct {
 	ValueSize int
 	// Duration is the length of one measurement.
 	Duration time.Duration
+	// Bandwidth limits the links between the servers, and Deadline each put. Only Overload has them.
+	Bandwidth string
+	Deadline  time.Duration
 	// JSON is the file for all results, "" for none.
 	JSON string
 	// Dir is the parent of the directories of servers.
@@ -64,6 +70,7 @@ const usageText = `Measures Holdfast beside other stores on this machine.
   go run . [FLAGS]            throughput, and what an operation costs
   go run . apps [FLAGS]       lists, watches, locks, transactions and expiry, beside puts and gets
   go run . failover [FLAGS]   time from a kill -9 until every key can be written again
+  go run . overload [FLAGS]   puts that meet their deadlines at three times the peak rate
   go run . growth [FLAGS]     memory, disk, restart and throughput with more and more keys
   go run . size [FLAGS]       throughput with many keys, relative to that with few
   go run . backup [FLAGS]     time of a backup and of a restore, and what clients notice of a backup
@@ -86,6 +93,11 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Rounds, o.Clients, o.Stores = 3, []int{256}, []string{reference, "etcd"}
 	case Failover:
 		o.Rounds = 10
+	case Overload:
+		o.Rounds = 3
+		o.Clients = []int{32}
+		o.Stores = []string{reference, "holdfast-etcd", "etcd"}
+		stores = append([]string{"holdfast-1", "holdfast-grpc"}, o.Stores...)
 	case Growth:
 		o.Rounds, o.Clients, o.Keys = 1, []int{256}, []int{100_000, 1_000_000}
 	case Size:
@@ -106,7 +118,7 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Files = args
 		return o, nil
 	default:
-		return o, fmt.Errorf("there is no command %q: use apps, failover, growth, size, backup, watch, txn, redis, table, or none to compare throughput", o.Command)
+		return o, fmt.Errorf("there is no command %q: use apps, failover, overload, growth, size, backup, watch, txn, redis, table, or none to compare throughput", o.Command)
 	}
 	f := o.flags(stores)
 	f.SetOutput(io.Discard) // errors are printed once, by the caller
@@ -133,7 +145,13 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	f := flag.NewFlagSet(o.Command, flag.ContinueOnError)
 	f.Func("stores", "which `STORES` (default "+strings.Join(o.Stores, ",")+")", list(&o.Stores, oneOf(stores)))
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often each store has its turn")
-	f.IntVar(&o.ValueSize, "value-size", 256, "`BYTES` of each value")
+	valueSize := 256
+	if o.Command == Overload {
+		valueSize = 8192
+		f.StringVar(&o.Bandwidth, "bandwidth", "10Mbit", "`LIMIT` for each direction between two servers")
+		f.DurationVar(&o.Deadline, "deadline", 2*time.Second, "of each put")
+	}
+	f.IntVar(&o.ValueSize, "value-size", valueSize, "`BYTES` of each value")
 	f.StringVar(&o.JSON, "json", "", "`FILE` to which all results are written, one JSON object in each line")
 	f.StringVar(&o.Dir, "dir", "/var/tmp", "`DIRECTORY` for temporary data, on the disk to measure")
 	f.StringVar(&o.Holdfast, "holdfast", "", "`PROGRAM` to measure (default: built from this checkout)")
@@ -152,6 +170,10 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	}
 	if o.Command == Backup {
 		duration = 10 * time.Second
+	}
+	if o.Command == Overload {
+		duration = 10 * time.Second
+		warming = "after a few seconds"
 	}
 	if o.Command == Apps {
 		warming = "after a short time"
@@ -172,7 +194,12 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 
 // check finds values that do not go together or are out of range.
 func (o *Options) check() error {
+	if _, err := nemesis.ParseBandwidth(o.Bandwidth); o.Command == Overload && err != nil {
+		return fmt.Errorf("--bandwidth: %w", err)
+	}
 	switch {
+	case o.Command == Overload && (o.Deadline <= 0 || o.Deadline > operationTimeout):
+		return fmt.Errorf("--deadline must be positive and at most %v, not %v", operationTimeout, o.Deadline)
 	case o.Rounds < 1:
 		return fmt.Errorf("--rounds must be at least 1, not %d", o.Rounds)
 	case o.ValueSize < 1 || o.ValueSize > maxValue:

@@ -67,6 +67,8 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		"apps --workloads lock-2":   `"lock-2"`,
 		"failover now":              `"now"`,
 		"size --keys 10":            "two numbers for size, not 10",
+		"overload --bandwidth 10":   "such as 10Mbit",
+		"overload --deadline 0":     "must be positive",
 		"growth --keys 1e5":         `"1e5"`,
 		"growth --keys 20,10":       "ascend, not 20,10",
 		"watch --keys 10,20":        "one number, not 10,20",

@@ -16,7 +16,7 @@ type Result struct {
 	// Store is the name of the store.
 	Store string `json:"store"`
 	// Measured is put, get, pipelinedPut, pipelinedGet, limiterOnOne, limiterOnAll, apps, failover,
-	// growth, size, backup, watch or txn.
+	// overload, growth, size, backup, watch or txn.
 	Measured string `json:"measured"`
 	// Workload is the name of the workload if Measured is apps.
 	Workload string `json:"workload,omitempty"`
@@ -80,6 +80,13 @@ const (
 	// waiters that got the lock before the measurement ended.
 	waiterMillis = "waiter_ms"
 	servedShare  = "served_share"
+	// goodputShare is the rate of puts that meet their deadlines under overload, and offeredRatio
+	// the rate that was offered, both relative to peakPerSecond. busyShare is the share of the CPUs
+	// that all processes used meanwhile.
+	goodputShare  = "goodput_share"
+	offeredRatio  = "offered_ratio"
+	peakPerSecond = "peak_per_s"
+	busyShare     = "busy_cpu_share"
 	// failedCalls is the number of calls for which the server gave up, including the warm-up.
 	failedCalls = "failed_calls"
 )

@@ -13,7 +13,7 @@ type turn func(ctx context.Context, c *cluster, o Options, report func(Result)) 
 
 var turns = map[string]turn{
 	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Backup: backup,
-	Watch: watch, Txn: compare, Redis: redis,
+	Watch: watch, Txn: compare, Redis: redis, Overload: overload,
 }
 
 // redis measures pipelines, and then a rate limiter.
@@ -60,6 +60,7 @@ func takeTurn(ctx context.Context, o Options, store Store, parent string, report
 		return err
 	}
 	defer os.RemoveAll(dir)
+	store.bandwidth = o.Bandwidth
 	c, err := startCluster(ctx, store, dir, o.ValueSize, (*cluster).settle)
 	if err != nil {
 		return fmt.Errorf("starting: %w", err)

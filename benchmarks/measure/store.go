@@ -13,6 +13,8 @@ type Store struct {
 	GetNote string
 	// WritesAnywhere is set if a client that is connected to any one server can write.
 	WritesAnywhere bool
+	// OnePort is set if the servers reach each other at their addresses for clients.
+	OnePort bool
 	// Command is the program and the arguments of a server, which runs until it is killed.
 	Command func(n Node) []string
 	// Open returns a client that is connected to the servers at these addresses.
@@ -20,6 +22,9 @@ type Store struct {
 	// Backup and Restore are the commands that copy the servers' data to a file and back. They may
 	// be nil.
 	Backup, Restore func(addresses []string, file string) []string
+
+	// bandwidth is Options.Bandwidth.
+	bandwidth string
 }
 
 // Node is what a server needs to know.
@@ -31,6 +36,9 @@ type Node struct {
 	// Clients and Peers are the addresses of all servers, in the order of their IDs: for clients,
 	// and for each other if the store has two ports.
 	Clients, Peers []string
+	// Listen, if it is not empty, is where the server must listen for the others, because a proxy has
+	// the address that they know.
+	Listen string
 }
 
 // Client is a connection that many goroutines share.

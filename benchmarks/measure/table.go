@@ -41,6 +41,13 @@ var columnsOf = map[string][]column{
 		{"led by the killed server", ledShare, 0.5, false},
 		{"all, ms", downMillis, 0, false},
 	},
+	Overload: {
+		{"share of the peak", goodputShare, 0.5, false},
+		{"puts/s in time", putsPerSecond, 0.5, false},
+		{"peak puts/s", peakPerSecond, 0.5, false},
+		{"offered ×", offeredRatio, 0.5, false},
+		{"CPU in use", busyShare, 0.5, false},
+	},
 	Growth: {
 		{"memory MB", memoryMB, 0.5, true},
 		{"disk MB", diskMB, 0.5, true},

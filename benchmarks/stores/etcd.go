@@ -30,6 +30,9 @@ func serveEtcd(n measure.Node) error {
 	clients, peers := url.URL{Scheme: "http", Host: n.Clients[n.ID-1]}, url.URL{Scheme: "http", Host: n.Peers[n.ID-1]}
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{clients}, []url.URL{clients}
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{peers}, []url.URL{peers}
+	if n.Listen != "" {
+		cfg.ListenPeerUrls[0].Host = n.Listen
+	}
 	e, err := embed.StartEtcd(cfg)
 	if err != nil {
 		return err

@@ -17,16 +17,20 @@ func holdfast(name, program string, partitions int, flags ...string) measure.Sto
 		}
 	}
 	return measure.Store{
-		Name: name, Backup: backupCommand("create"), Restore: backupCommand("restore"),
+		Name: name, OnePort: true, Backup: backupCommand("create"), Restore: backupCommand("restore"),
 		Command: func(n measure.Node) []string {
 			var peers []string
 			for i, address := range n.Clients {
 				peers = append(peers, fmt.Sprintf("%d=%s", i+1, address))
 			}
-			return append([]string{
+			command := []string{
 				program, "server", "--id", strconv.Itoa(n.ID), "--peers", strings.Join(peers, ","),
 				"--cluster", "benchmarks", "--data", n.Dir, "--partitions", strconv.Itoa(partitions),
-			}, flags...)
+			}
+			if n.Listen != "" {
+				command = append(command, "--listen", n.Listen)
+			}
+			return append(command, flags...)
 		},
 		Open: func(ctx context.Context, addresses []string) (measure.Client, error) {
 			c, err := client.Dial(ctx, client.Config{Endpoints: addresses})
