@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/workload/load"
 )
 
 var (
@@ -30,6 +31,9 @@ func TestDrawnPlansHaveEveryWorkload(t *testing.T) {
 		}
 	}
 	for _, w := range all.Workloads {
+		if w.Name() == load.Workload.Name() {
+			continue // A load trial needs a simulated plan of its own.
+		}
 		require.GreaterOrEqual(t, with[w.Name()], plans/10, w.Name())
 	}
 	require.Positive(t, restored)
@@ -47,5 +51,5 @@ func TestOnlyNativeStoresRunAllWorkloads(t *testing.T) {
 	var other scenario.Record
 	describeClients(&other, p, &many{})
 	_, listed = other.Judge()
-	require.Len(t, listed.Skipped, len(all.Workloads)-1, "all but the registers are listed")
+	require.Len(t, listed.Skipped, len(all.Workloads)-2, "all but the registers and the load trial are listed")
 }
