@@ -10,8 +10,8 @@ import (
 )
 
 // greet sends the HTTP/2 preface in gRPC's place, and waits until the node responds. gRPC would
-// apply KeepAlive to that wait, and give up on a slow proxy before OpenTimeout. With TLS the node has
-// responded already.
+// apply KeepAlive to that wait, and give up on a slow proxy before OpenTimeout. With TLS the node
+// has responded already.
 func greet(ctx context.Context, conn net.Conn) net.Conn {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	preface := bytes.NewBufferString(http2.ClientPreface)

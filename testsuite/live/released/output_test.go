@@ -49,8 +49,8 @@ func fields(place string, v any, add func(string)) {
 	}
 }
 
-// outputs is what the commands of today's program print as JSON, and what the nodes have as metrics, by
-// their places and names.
+// outputs is what the commands of today's program print as JSON, and what the nodes have as
+// metrics, by their places and names.
 func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary string, metrics []string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}

@@ -32,8 +32,9 @@ func patience() (limit time.Duration) {
 // even if no node is reachable.
 func Hurry() { openTimes.Store("", time.Duration(0)) }
 
-// Open is Node for a caller that asks several nodes at once, and can do without some. It waits until
-// the connection is open or has failed, so that the timeout of a call need not allow for that.
+// Open is Node for a caller that asks several nodes at once, and can do without some. It waits
+// until the connection is open or has failed, so that the timeout of a call need not allow for
+// that.
 //
 // A node that is down must not hold up the command, but all connections may be slow. So Open waits
 // twice as long as the slowest node took, and up to dial.OpenTimeout for the first connection.
