@@ -27,12 +27,13 @@ func (s nodeCommands) upgrade() *cobra.Command {
 	config.Argument(c.Flags(), "level")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		reached := uint32(0)
-		_, err := s.execute(c.Context(), "upgrade the cluster", func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
-			resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: level})
+		_, err := s.execute(c.Context(), "upgrade the cluster", func(ctx context.Context, node kvpb.ClusterClient) (reply, error) {
+			resp, err := node.Upgrade(ctx, &kvpb.UpgradeRequest{Level: level})
 			reached = resp.GetTarget()
 			a := replyOf(resp, resp.GetDone())
 			if a.done && level == 0 {
-				a.message = aboveLevel(nodestatus.QueryAll(ctx, s.Endpoints), reached)
+				// The timeout of one call would be too short to open more connections.
+				a.message = aboveLevel(nodestatus.QueryAll(c.Context(), s.Endpoints), reached)
 				a.done = a.message == ""
 			}
 			return a, err
