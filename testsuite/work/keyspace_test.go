@@ -2,6 +2,7 @@ package work_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -86,9 +87,9 @@ func keyspaceEntries(r *run) {
 	}
 	for i := range r.n {
 		changes := &etcdpb.ChangesRequest{Key: key("a", i), From: &etcdpb.Position{Revision: filledRevision + 1}}
-		reply, _, err := r.machine.QueryKeyspace(keyspaceName, r.encode(&etcdpb.Query{Changes: changes}))
+		answer, err := r.machine.QueryKeyspace(keyspaceName, r.encode(&etcdpb.Query{Changes: changes}), math.MaxInt)
 		require.NoError(r.t, err)
-		r.requireSuccess(reply)
+		r.requireSuccess(answer.Reply)
 	}
 }
 
