@@ -14,6 +14,8 @@ import (
 type client struct {
 	workload.Shell
 	proc *netsim.Process
+	// sent is called for each request that the client sends.
+	sent func(*kvpb.Request)
 	// resender is nil unless the client imitates a released one.
 	resender *resender
 	// operations counts the submitted operations. attempts counts the requests for their keys, except
@@ -22,19 +24,20 @@ type client struct {
 	counted              map[uint64]bool
 }
 
-func newClient(r *workload.Run, t *Trial) *client {
+func (d *driver) newClient() *client {
+	r := d.run
 	slot := r.NextSlot()
 	cfg := core.Config{
 		Endpoints: r.Plan.Machines(), Addresses: r.Addresses(), Sharded: r.Plan.Sharded(),
 		Seed: netsim.Derive(r.Plan.Seed, "load/client", uint64(slot)),
 	}
 	r.Plan.Limits.ApplyToClient(&cfg)
-	c := &client{counted: map[uint64]bool{}}
-	if t.Released {
+	c := &client{sent: d.sent, counted: map[uint64]bool{}}
+	if d.Released {
 		cfg.AttemptTimeout = time.Hour // the resender retries instead
 		c.resender = &resender{
 			client: c, world: r.World, rand: netsim.NewStream(cfg.Seed, "backoff"), pending: map[uint64]*resent{},
-			callTimeout: t.Timeout,
+			callTimeout: d.Timeout,
 		}
 	}
 	c.proc = r.AddProcess(slot, func(h env.Host) (env.Program, error) { return c, c.Connect(cfg, h) })
@@ -69,6 +72,7 @@ func (c *client) Receive(from env.NodeID, payload []byte) {
 func (c *client) Turn() {
 	out := c.Core.Output()
 	for _, s := range out.Sends {
+		c.sent(s.Request)
 		if c.resender != nil {
 			c.resender.sending(s)
 		}

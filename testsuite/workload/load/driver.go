@@ -29,6 +29,8 @@ type call struct {
 	timeout      time.Duration
 	ok           bool
 	err          error
+	// lastSent is when the newest copy of a write was sent.
+	lastSent time.Duration
 	// index and term identify the newest log entry with the call's value.
 	index, term uint64
 }
@@ -47,7 +49,7 @@ func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	if w.In(r.Plan) {
 		d.Trial = &w.Of(r.Plan)[0]
 		for range d.Clients {
-			d.clients = append(d.clients, newClient(r, d.Trial))
+			d.clients = append(d.clients, d.newClient())
 		}
 	}
 	return d

@@ -20,7 +20,7 @@ func (d *driver) holdLeases() {
 
 	grant := &etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: 1, TTL: int64(leaseTTL / time.Second)}}
 	renew := &etcdpb.Command{Renew: []uint64{1}}
-	coordination := newClient(d.run, d.Trial)
+	coordination := d.newClient()
 	workload.MustStart(coordination.proc)
 	d.extend(coordination, "keyspace", keyspaceOp(core.KeyspaceWrite, grant), keyspaceOp(core.KeyspaceWrite, renew), d.now()+leaseTTL)
 }

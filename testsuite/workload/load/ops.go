@@ -26,7 +26,7 @@ const (
 	stampBytes  = len(stampPrefix) + 4
 )
 
-// stampIn returns the number of the call whose value is in a log entry.
+// stampIn returns the number of the call whose value is in a log entry or a request.
 func stampIn(entry []byte) (number int, found bool) {
 	_, rest, found := bytes.Cut(entry, []byte(stampPrefix))
 	if !found || len(rest) < 4 {

@@ -133,14 +133,24 @@ func (d *driver) checkGoodput() {
 	}
 }
 
+// forbidElections allows only transfers, and no more of them than there are groups. A node that has
+// more replicas than its peers can fall behind them, and should then give its leaderships away.
 func (d *driver) forbidElections() {
-	deposed := d.run.Oracle.Evidence.Count("leaders deposed")
+	evidence := &d.run.Oracle.Evidence
+	electedBefore := evidence.Count("leaders elected")
+	transfersBefore := evidence.Count(transfersCounter)
 	d.every(100*ms, d.judgeAt(), func() {
-		if d.run.Oracle.Evidence.Count("leaders deposed") > deposed {
-			d.violate("isolation/election", "load alone has ended a leadership")
+		transfers := evidence.Count(transfersCounter) - transfersBefore
+		if evidence.Count("leaders elected")-electedBefore > transfers {
+			d.violate("isolation/election", "load alone has caused an election")
+		}
+		if int(transfers) > len(d.run.Cluster.Groups()) {
+			d.violate("isolation/transfers", "load alone has caused %d leadership transfers", transfers)
 		}
 	})
 }
+
+const transfersCounter = "leaders elected by transfer"
 
 // limitAmplification checks the calls that need one request and at most one log entry.
 func (d *driver) limitAmplification() {
@@ -171,11 +181,20 @@ func (d *driver) attempts() (operations, attempts int) {
 	return operations, attempts
 }
 
-// expirySlack allows for the way of a request to its node, and for the encoding of a large write.
-const expirySlack = 100 * ms
+// transitTime allows for the way of a request to its node, and for the encoding of a large write.
+const transitTime = 100 * ms
 
-// appended checks an entry that a leader has appended. A retry that arrives after the commit of the
-// first copy may have crossed the response, so it may be appended.
+// sent records when a copy of a write leaves its client.
+func (d *driver) sent(req *kvpb.Request) {
+	for _, op := range req.Ops {
+		if number, found := stampIn(op.Value); found {
+			d.calls[number].lastSent = d.now()
+		}
+	}
+}
+
+// appended checks an entry that a leader has appended. A retry that has crossed the response to
+// the first copy may be appended again.
 func (d *driver) appended(e *raft.Entry, committed uint64) {
 	number, found := stampIn(e.Data)
 	if !found || number >= len(d.calls) {
@@ -186,7 +205,10 @@ func (d *driver) appended(e *raft.Entry, committed uint64) {
 	if c.term == e.Term && c.index > committed {
 		d.violate("amplification/duplicate", "entry %d repeats entry %d, which is not yet committed", e.Index, c.index)
 	}
-	if late := d.now() - c.began - c.timeout; late > expirySlack && !d.Released {
+	if c.term == e.Term && c.ok && c.ended-c.lastSent > transitTime {
+		d.violate("amplification/duplicate", "entry %d repeats entry %d, although all copies arrived before the response", e.Index, c.index)
+	}
+	if late := d.now() - c.began - c.timeout; late > transitTime && !d.Released {
 		d.violate("amplification/expired", "entry %d was appended %v after the deadline of its call", e.Index, late.Round(ms))
 	}
 	c.index = e.Index
@@ -216,8 +238,7 @@ func (d *driver) requireTransfer(tries int) {
 		d.violate("slow/transfer", "group %d has not transferred its leadership in %d tries", d.group(), transferTries)
 		return
 	}
-	const counter = "leaders elected by transfer"
-	before := d.run.Oracle.Evidence.Count(counter)
+	before := d.run.Oracle.Evidence.Count(transfersCounter)
 	if leader := d.run.Cluster.LeaderOf(d.group()); leader != 0 {
 		req := new(kvpb.TransferLeaderRequest)
 		if d.run.Plan.Sharded() {
@@ -226,7 +247,7 @@ func (d *driver) requireTransfer(tries int) {
 		d.run.Cluster.TransferLeader(leader, req, func(*kvpb.TransferLeaderResponse) {})
 	}
 	d.run.World.After(d.transferTime(), func() {
-		if d.run.Oracle.Evidence.Count(counter) == before {
+		if d.run.Oracle.Evidence.Count(transfersCounter) == before {
 			d.requireTransfer(tries - 1)
 		}
 	})

@@ -71,6 +71,7 @@ func (r *resender) resendAfter(q *resent, delay time.Duration, backOff func()) {
 		backOff()
 		q.copies++
 		q.Request.Id = q.id | q.copies<<copyShift
+		r.client.sent(q.Request)
 		r.client.Host.Send(env.NodeID(q.Endpoint+1), env.ChannelControl, workload.EncodeRequests(q.Request))
 		r.awaitResponse(q)
 	})
