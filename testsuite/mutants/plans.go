@@ -48,6 +48,9 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	if m.Testbed != Simulation {
 		t.Seeds = shellReplays
 	}
+	if m.Load { // shrinking does not make a trial shorter
+		t.Seeds = m.Seeds
+	}
 	r, err := b.hunt(ctx, m, t)
 	if err != nil || !r.finds(m) {
 		return nil, err

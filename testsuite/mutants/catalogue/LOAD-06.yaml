@@ -1,0 +1,12 @@
+id: LOAD-06
+title: requests do not carry their remaining time
+origin: own
+source: "package core, CORE-43"
+oracles: [liveness/load]
+load: true
+seeds: 70
+edits:
+  - package: kv/client/core
+    func: Core.send
+    old: 'flow.TimeoutMs(o.giveUpAt().Sub(now))'
+    new: 'flow.TimeoutMs(1 << 60)'

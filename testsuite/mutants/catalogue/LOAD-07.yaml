@@ -1,0 +1,12 @@
+id: LOAD-07
+title: a client resends every request whose response is late
+origin: own
+source: "package core, CORE-42"
+oracles: [liveness/load]
+load: true
+seeds: 70
+edits:
+  - package: kv/client/core
+    func: Core.timedOut
+    old: '!c.mayResend(now, o, silent)'
+    new: 'false'
