@@ -92,11 +92,18 @@ func (d *driver) prepare() {
 	if d.loadAlone() {
 		d.holdLeases()
 	}
-	if d.Calls == largePuts {
-		// Nodes pace large writes only while there are small ones.
-		small := core.Op{Kind: core.Put, Key: []byte("load/small")}
-		d.every(50*ms, d.judgeAt(), func() { d.clients[0].submit(small, d.Timeout, func(bool, error) {}) })
+	switch {
+	case d.Calls == largePuts:
+		d.putEvery(50 * ms) // nodes pace large writes only while there are small ones
+	case d.lasting():
+		d.putEvery(time.Second) // a node that only reads cannot know that its disk is bad
 	}
+}
+
+// putEvery keeps writing one small key, beside the calls that are judged.
+func (d *driver) putEvery(interval time.Duration) {
+	op := core.Op{Kind: core.Put, Key: []byte("load/small")}
+	d.every(interval, d.judgeAt(), func() { d.clients[0].submit(op, d.Timeout, func(bool, error) {}) })
 }
 
 // begin starts the next call, and calls then when it has ended.
