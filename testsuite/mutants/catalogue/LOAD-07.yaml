@@ -2,9 +2,9 @@ id: LOAD-07
 title: a client resends every request whose response is late
 origin: own
 source: "package core, CORE-42"
-oracles: [liveness/load]
-load: true
-seeds: 70
+directed:
+  package: ./kv/client/core
+  run: TestResendsAreBudgetedUntilThereIsAnotherLeader
 edits:
   - package: kv/client/core
     func: Core.timedOut

@@ -1,15 +1,12 @@
 id: LOAD-13
-title: a busy node executes each copy of a resent read
+title: resent reads are not marked, so a busy node executes each copy
 origin: own
-source: "package node, NODE-37"
-oracles: [liveness/load]
-load: true
-sharded: true
-seeds: 160
-specification:
-  class: not-safety
+source: "package core, CORE-43"
+directed:
+  package: ./kv/client/core
+  run: TestReadWaitsForItsQueuedCopyUntilThatIsShed
 edits:
-  - package: kv/node/front
-    func: Front.Request
-    old: 'req.Resent &&'
-    new: 'false &&'
+  - package: kv/client/core
+    func: Core.send
+    old: 'req.Resent = o.read'
+    new: 'req.Resent = false'

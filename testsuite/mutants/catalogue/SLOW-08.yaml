@@ -2,10 +2,10 @@ id: SLOW-08
 title: leaderships return to a node that is still slow
 origin: own
 source: "package health, HEALTH-3"
-oracles: [liveness/load]
+oracles: [liveness/load/majority]
 load: true
 sharded: true
-seeds: 70
+seeds: 250
 edits:
   - package: kv/health
     func: Monitor.MuchSlower

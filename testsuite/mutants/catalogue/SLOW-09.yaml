@@ -2,9 +2,9 @@ id: SLOW-09
 title: a leader never measures its slow links
 origin: own
 source: "package health, HEALTH-2"
-oracles: [liveness/load]
+oracles: [liveness/load/majority]
 load: true
-seeds: 70
+seeds: 250
 specification:
   class: not-safety
 edits:
