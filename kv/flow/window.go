@@ -73,8 +73,12 @@ func (w *Window) Sample(now env.Instant, cost, inFlight int, wasIdle bool) Sampl
 // Observe adapts the limit to a completed sample. backlogged says whether requests are waiting for room.
 func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	w.latency = now.Sub(s.started)
-	if s.alone || w.latency < w.base {
+	switch {
+	case s.alone && w.probing, w.latency < w.base:
 		w.base = w.latency
+	case s.alone:
+		// The first request of a burst is alone here, but may wait behind the work of other leaders.
+		w.base = min(w.latency, 2*w.base+minDelay/2)
 	}
 	// Requests complete in batches. The latency of one that arrived just before the end of a long
 	// batch would overstate the rate.
