@@ -28,7 +28,7 @@ var roles = []role{
 	{"raft/... hashing/...", "pure", "kv/... tests", true, "consensus and hashing are deterministic, and can be used without the store: take what you need as an argument"},
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
 	{"kv/node/...", "pure kv/wal messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
-	{"kv/client/core/... kv/kvop kv/keyspace kv/etcd/stream", "pure messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
+	{"kv/client/core/... kv/health kv/kvop kv/keyspace kv/etcd/stream", "pure messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
 	{"decisions", "pure", "shells tests", true, "the simulation runs the decisions of production: take what you need as an argument or through kv/env, or move the code into a shell"},
 	{"kv/wal/... kv/datadir/... kv/backup/... kv/storage/memory", "*", "shells tests", true, "the simulation runs the log, the data directory and the backups of production: reach files through env.FS"},
 	{"internal/crash", "pure", "", true, "the simulation decides with it what survives a power loss, and a run must be repeatable"},
@@ -64,7 +64,7 @@ var sets = map[string]string{
 	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/... kv/etcd/etcdpb",
 	"messages": "google.golang.org/protobuf/proto kv/kvpb kv/etcd/etcdpb",
 	"pebble":   "github.com/cockroachdb/pebble/...",
-	"vfs":      "github.com/cockroachdb/pebble/v2/vfs",
+	"vfs":      "github.com/cockroachdb/pebble/v2/vfs/...",
 }
 
 // matches reports whether one of the patterns covers a package.

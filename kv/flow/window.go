@@ -70,7 +70,7 @@ func (w *Window) Sample(now env.Instant, cost, inFlight int, wasIdle bool) Sampl
 	return Sample{started: now, inFlight: inFlight, busySince: w.busySince, alone: inFlight == cost}
 }
 
-// Observe adapts the limit to a completed sample. backlogged says whether requests are waiting for room.
+// Observe adapts the limit to a completed sample. backlogged says whether requests are waiting.
 func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	w.latency = now.Sub(s.started)
 	switch {

@@ -43,8 +43,8 @@ func (a *applyLanes) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
 	a.host.Submit(lane, wrapped)
 }
 
-// stuckFor returns how long all lanes have been busy without finishing anything. It is as accurate as
-// the interval between calls.
+// stuckFor returns how long all lanes have been busy without finishing anything. It is as accurate
+// as the interval between calls.
 func (a *applyLanes) stuckFor(now env.Instant) time.Duration {
 	if a.progressed || slices.Contains(a.busy, 0) {
 		a.progressed = false

@@ -121,7 +121,7 @@ func (s *Server) registerNode() {
 	info.Set(1)
 	stalls := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "holdfast_engine_write_stalls_total", Help: "Times that the storage engine has stopped all writes because flushes or compactions were behind.",
-	}, func() float64 { return float64(s.engine.WriteStalls()) })
+	}, func() float64 { return float64(s.engine.(*storage.Pebble).WriteStalls()) })
 	s.registry.MustRegister(
 		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, problemCollector{s},
 		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},

@@ -16,8 +16,6 @@ const (
 	initialWriteBytes            = 256 << 10
 	// maxWriteLatency bounds the latency that a writeWindow aims at.
 	maxWriteLatency = 1500 * time.Millisecond
-	// deadlineSlack is how long before its deadline a canceled operation counts as expired.
-	deadlineSlack = 5 * time.Millisecond
 )
 
 // writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
@@ -72,7 +70,11 @@ func (w *writeWindow) observe(o *op, latency time.Duration) {
 // operation although its request may still be on the way, so the throttled operations would
 // otherwise all be sent, and all too late.
 func (c *Core) noteExpiry(now env.Instant, o *op) {
-	if o.giveUpAt() > now.Add(deadlineSlack) || o.cur.id == 0 && !o.throttled() {
+	if o.deadline == 0 || o.cur.id == 0 && !o.throttled() {
+		return
+	}
+	// The deadline of a remote caller is earlier than its copy here, by the time in transit.
+	if o.deadline.Sub(now) > o.deadline.Sub(o.submitted)/10 {
 		return
 	}
 	c.shedder.Expired(now, o.deadline.Sub(o.submitted))

@@ -41,8 +41,8 @@ type request struct {
 	size int
 	// admittedBy is set from the admission of a large write until its response.
 	admittedBy *largeWrites
-	// startedBy is set from the start of any other write or read until its response, and cost is its share
-	// of the backlog.
+	// startedBy is set from the start of any other write or read until its response, and cost is
+	// its share of the backlog.
 	startedBy *backlogQueue
 	cost      int
 	// sample is set in the started requests whose latency is measured.
