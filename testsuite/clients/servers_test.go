@@ -25,6 +25,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/workload/load"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
@@ -66,6 +67,9 @@ func planWithAll(seed uint64) *plan.Plan {
 	p.Settings.OperationTimeout = 2 * time.Second
 	p.ClearSections()
 	for _, w := range all.Workloads {
+		if w.Name() == load.Workload.Name() {
+			continue // only load trials have it
+		}
 		for ; !w.In(p); p.Seed++ { // the seed decides whether a workload is drawn
 			w.Draw(p)
 		}

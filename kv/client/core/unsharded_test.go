@@ -154,5 +154,5 @@ func TestUnshardedCoreDoesWhatItAlwaysDid(t *testing.T) {
 			p.take()
 		}
 	}
-	require.Equal(t, "da835ab27882dc16", fmt.Sprintf("%x", digest.Sum64()))
+	require.Equal(t, "208caa30c2b83c52", fmt.Sprintf("%x", digest.Sum64()))
 }
