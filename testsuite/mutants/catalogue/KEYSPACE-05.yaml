@@ -8,4 +8,4 @@ edits:
   - package: kv/etcd/stream
     func: Hub.eventsFor
     old: 'w.next.Revision < h.windowFrom ||'
-    new: 'w.next.Revision < h.windowFrom && w.req.StartRevision != 0 ||'
+    new: 'w.next.Revision < h.windowFrom && (w.req.StartRevision != 0 || h.cursor.Index > 0) ||'
