@@ -1,4 +1,4 @@
-id: LOAD-11
+id: OVERLOAD-11
 title: lists are read after their callers have given up
 origin: own
 source: "package node, NODE-36"

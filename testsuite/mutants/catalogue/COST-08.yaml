@@ -1,4 +1,4 @@
-id: WORK-08
+id: COST-08
 title: each watch of one key reads the whole of a large revision
 origin: own
 source: "Holdfast c365d486; ETCD-6"

@@ -1,4 +1,4 @@
-id: WORK-03
+id: COST-03
 title: each range check and range delete looks at all writes of its batch
 origin: own
 source: "Holdfast c365d486; MACH-31"

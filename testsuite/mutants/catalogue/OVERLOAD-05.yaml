@@ -1,4 +1,4 @@
-id: LOAD-05
+id: OVERLOAD-05
 title: only expired requests are shed, so the others finish too late
 origin: own
 source: "package flow, FLOW-2"

@@ -1,4 +1,4 @@
-id: LOAD-12
+id: OVERLOAD-12
 title: every call that needs several nodes loses one of its parts
 origin: own
 source: "package core, CORE-44"

@@ -1,4 +1,4 @@
-id: WORK-06
+id: COST-06
 title: each write looks at all locked ranges
 origin: own
 source: "Holdfast c365d486; MACH-31"

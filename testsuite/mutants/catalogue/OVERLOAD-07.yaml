@@ -1,4 +1,4 @@
-id: LOAD-07
+id: OVERLOAD-07
 title: a client resends every request whose response is late
 origin: own
 source: "package core, CORE-42"

@@ -1,4 +1,4 @@
-id: LOAD-17
+id: OVERLOAD-17
 title: a client fills a slow connection with writes
 origin: own
 source: "package core, CORE-43"

@@ -1,4 +1,4 @@
-id: WORK-02
+id: COST-02
 title: scans of a keyspace step over the records that earlier entries of the batch have deleted
 origin: own
 source: "Holdfast c365d486; MACH-31"

@@ -1,4 +1,4 @@
-id: LOAD-13
+id: OVERLOAD-13
 title: resent reads are not marked, so a busy node executes each copy
 origin: own
 source: "package core, CORE-43"

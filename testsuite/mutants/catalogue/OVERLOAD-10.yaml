@@ -1,4 +1,4 @@
-id: LOAD-10
+id: OVERLOAD-10
 title: a short stall pauses large writes for three times as long
 origin: own
 source: "package node, NODE-16"

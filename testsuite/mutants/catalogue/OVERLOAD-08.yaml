@@ -1,4 +1,4 @@
-id: LOAD-08
+id: OVERLOAD-08
 title: a burst is shed although it fits its deadlines
 origin: own
 source: "package flow, FLOW-2"

@@ -1,5 +1,5 @@
-id: LOAD-02
-title: a node starts all writes at once, however slowly they complete
+id: OVERLOAD-09
+title: renewals of keyspace leases wait behind the backlog of writes
 origin: own
 source: "package node, NODE-35"
 oracles: [liveness/load]
@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/node/front
     func: backlog.admitWrite
-    old: 'return b.admit(q)'
-    new: 'return true'
+    old: '|| renewsKeyspaceLeases(q.req)'
+    new: ''

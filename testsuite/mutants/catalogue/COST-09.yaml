@@ -1,4 +1,4 @@
-id: WORK-09
+id: COST-09
 title: a script sums up its whole transaction after each command
 origin: own
 source: "Holdfast c365d486"

@@ -1,4 +1,4 @@
-id: LOAD-03
+id: OVERLOAD-03
 title: a node starts all reads at once, however slowly they complete
 origin: own
 source: "package node, NODE-35"

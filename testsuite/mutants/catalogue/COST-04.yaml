@@ -1,4 +1,4 @@
-id: WORK-04
+id: COST-04
 title: each operation searches all earlier operations of its command
 origin: own
 source: "Holdfast c365d486; MACH-31"

@@ -1,4 +1,4 @@
-id: LOAD-06
+id: OVERLOAD-06
 title: requests do not carry their remaining time
 origin: own
 source: "package core, CORE-43"

@@ -1,4 +1,4 @@
-id: LOAD-16
+id: OVERLOAD-16
 title: calls that are canceled at their deadline do not slow the client down
 origin: own
 source: "package core, CORE-43"

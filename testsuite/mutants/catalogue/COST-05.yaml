@@ -1,5 +1,5 @@
-id: WORK-07
-title: each condition on a large value reads it again
+id: COST-05
+title: each range check looks at all locked keys
 origin: own
 source: "Holdfast c365d486; MACH-31"
 directed:
@@ -7,6 +7,6 @@ directed:
   run: TestWorkGrowsLinearly
 edits:
   - package: kv/machine
-    func: store.fetchOnce
-    old: 's.largeReads[string(key)] = res'
-    new: ''
+    func: keyLocks.withKeys
+    old: '!o.hasKeys'
+    new: 'true'

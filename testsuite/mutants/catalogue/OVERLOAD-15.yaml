@@ -1,4 +1,4 @@
-id: LOAD-15
+id: OVERLOAD-15
 title: the requests of older clients wait without a bound
 origin: own
 source: "package node, NODE-36"

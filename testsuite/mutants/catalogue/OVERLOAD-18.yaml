@@ -1,4 +1,4 @@
-id: LOAD-18
+id: OVERLOAD-18
 title: a commit that is refused for lack of room loses its reservation
 origin: own
 source: "package core, CORE-40"

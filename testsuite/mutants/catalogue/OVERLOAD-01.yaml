@@ -1,4 +1,4 @@
-id: LOAD-01
+id: OVERLOAD-01
 title: a leader appends every copy of a retried write
 origin: own
 source: "package node, NODE-37"

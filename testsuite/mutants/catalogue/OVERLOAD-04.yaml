@@ -1,4 +1,4 @@
-id: LOAD-04
+id: OVERLOAD-04
 title: a node starts requests whose callers have given up
 origin: own
 source: "package node, NODE-36"

@@ -1,4 +1,4 @@
-id: WORK-01
+id: COST-01
 title: each scan of a keyspace looks at all writes of its batch
 origin: own
 source: "Holdfast c365d486; ETCD-6"

@@ -1,4 +1,4 @@
-id: LOAD-14
+id: OVERLOAD-14
 title: any number of long ranges of keyspaces share one apply job
 origin: own
 source: "package node, NODE-39"

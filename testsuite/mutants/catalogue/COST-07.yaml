@@ -1,5 +1,5 @@
-id: WORK-05
-title: each range check looks at all locked keys
+id: COST-07
+title: each condition on a large value reads it again
 origin: own
 source: "Holdfast c365d486; MACH-31"
 directed:
@@ -7,6 +7,6 @@ directed:
   run: TestWorkGrowsLinearly
 edits:
   - package: kv/machine
-    func: keyLocks.withKeys
-    old: '!o.hasKeys'
-    new: 'true'
+    func: store.fetchOnce
+    old: 's.largeReads[string(key)] = res'
+    new: ''
