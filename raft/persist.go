@@ -1,5 +1,7 @@
 package raft
 
+import "time"
+
 // diskStallTimeouts times ElectionTimeout is how long a write may take before the disk counts as
 // hanging.
 const diskStallTimeouts = 10
@@ -12,7 +14,17 @@ func (r *Raft) diskHangs() bool {
 		return false
 	}
 	h := r.log.writes
-	return r.unfit || len(h) > 0 && r.now-h[0].at > diskStallTimeouts*r.cfg.ElectionTimeout
+	return r.unfit || len(h) > 0 && r.now-h[0].at > r.persistTimeout()
+}
+
+// persistTimeout returns how long a Persist may be outstanding. It can wait for a write in progress
+// before its own begins, and two writes that each finish in time are no sign of a hanging disk.
+func (r *Raft) persistTimeout() time.Duration {
+	limit := diskStallTimeouts * r.cfg.ElectionTimeout
+	if r.writeLatency > limit {
+		return limit
+	}
+	return max(limit, 2*r.writeLatency)
 }
 
 // SetUnfit tells the core that its shell cannot do a leader's work though the disk is fine, for

@@ -8,7 +8,7 @@ specification:
 edits:
   - package: raft
     func: Raft.diskHangs
-    old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > diskStallTimeouts*r.cfg.ElectionTimeout'
+    old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > r.persistTimeout()'
     new: 'return r.unfit || len(h) < 0'
   - package: kv/health
     func: Monitor.Update
