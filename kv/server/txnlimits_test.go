@@ -12,7 +12,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
-	"github.com/holdfastdb/holdfast/kv/node"
 )
 
 func numberedKeys(prefix string, n int) (keys [][]byte) {
@@ -99,8 +98,6 @@ func TestLargeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	for _, level := range []uint64{feature.LevelBounds, feature.LevelDeletion} {
 		c := startCluster(t, 1, func(cfg *Config) {
 			cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout, cfg.Tuning.MaxLevel = 4, "127.0.0.1:0", hang, hang, level
-			// With the race detector on a busy machine, a prepare can outlast the default timeout.
-			cfg.Tuning.Node = func(cfg *node.Config, _ *node.Deps) { cfg.Tuning.Txn.Timeout = hang }
 		})
 		cl, r := c.patientClient(), c.redis(1)
 		var items []client.Item
