@@ -1,4 +1,4 @@
-// Package recovery checks whether and when a server recovers from faults while its load goes on.
+// Package recovery checks whether and when a server recovers from faults while its load continues.
 //
 // A client that waits for each response slows down with the server, which hides an overload that
 // sustains itself. A Generator therefore sends writes on a fixed schedule, before, during and after

@@ -1,4 +1,4 @@
-# Holdfast must recover from a burst while its load goes on. The load uses 60 % of the links between
+# Holdfast must recover from a burst while its load continues. The load uses 60 % of the links between
 # the nodes, and the burst adds three seconds of work.
 nodes: 3
 ports: [etcd, peer]

@@ -11,7 +11,7 @@ type TxUsage struct {
 	Bytes int
 }
 
-// Usage returns the size of the attempt. It takes time in proportion to the number of keys.
+// Usage returns the size of the attempt.
 func (t *Tx) Usage() TxUsage {
 	u := t.usage
 	u.Bytes += t.lists.bytes
