@@ -82,16 +82,21 @@ func (k *space) page(req *etcdpb.RangeRequest, size int) (page *etcdpb.RangeResp
 		return nil, nil, 0, failure(etcdpb.Failure_COMPACTED)
 	}
 	heads, next, err := k.heads(req.Key, req.RangeEnd, size)
+	if err != nil {
+		return nil, nil, 0, err
+	}
 	page, bytes := &etcdpb.RangeResponse{}, 0
-	for ; examined < len(heads) && err == nil; examined++ {
+	for ; examined < len(heads); examined++ {
 		key, h := heads[examined].key, heads[examined].head
 		if bytes >= pageBytes {
 			return page, key, examined, nil
 		}
 		if h.at.revision > revision {
-			h, err = k.headAt(key, revision)
+			if h, err = k.headAt(key, revision); err != nil {
+				return nil, nil, 0, err
+			}
 		}
-		if err != nil || !h.exists() {
+		if !h.exists() {
 			continue
 		}
 		page.Count++
@@ -100,11 +105,13 @@ func (k *space) page(req *etcdpb.RangeRequest, size int) (page *etcdpb.RangeResp
 		}
 		kv := h.keyValue(key, nil)
 		if !req.KeysOnly {
-			kv, err = k.withValue(key, h)
+			if kv, err = k.withValue(key, h); err != nil {
+				return nil, nil, 0, err
+			}
 		}
 		page.Kvs, bytes = append(page.Kvs, kv), bytes+len(key)+len(kv.GetValue())
 	}
-	return page, next, max(examined, 1), err
+	return page, next, max(examined, 1), nil
 }
 
 // passes reports whether a key passes the filters of a request.

@@ -125,7 +125,10 @@ func (t *txn) charge(examined, result int) error {
 func (t *txn) eachKey(key, end []byte, fn func(key []byte, h head) error) error {
 	for len(key) > 0 {
 		heads, next, err := t.heads(key, end, pageRecords)
-		if err = cmp.Or(err, t.charge(max(len(heads), 1), 0)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := t.charge(max(len(heads), 1), 0); err != nil {
 			return err
 		}
 		for _, h := range heads {
@@ -189,7 +192,10 @@ func (t *txn) rangeKeys(req *etcdpb.RangeRequest) (*etcdpb.RangeResponse, error)
 	cursor := NewCursor(req)
 	for !cursor.Done() {
 		page, next, examined, err := t.page(cursor.Page(), pageRecords)
-		if err = cmp.Or(err, t.charge(examined, sizeOf(page.GetKvs()))); err != nil {
+		if err != nil {
+			return nil, err
+		}
+		if err := t.charge(examined, sizeOf(page.Kvs)); err != nil {
 			return nil, err
 		}
 		cursor.Add(t.revision, page, next)
@@ -285,5 +291,8 @@ func (k *space) store(c *change) error {
 	if c.previous.lease == c.head.lease {
 		return nil
 	}
-	return cmp.Or(k.detach(c.previous.lease, c.key), k.attach(c.head.lease, c.key))
+	if err := k.detach(c.previous.lease, c.key); err != nil {
+		return err
+	}
+	return k.attach(c.head.lease, c.key)
 }
