@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 )
@@ -95,27 +96,45 @@ func (k *space) forget(c *change) error {
 	return err
 }
 
+// maxNarrowedKeys bounds the keys that narrow examines, to a small part of the cost of a page.
+const maxNarrowedKeys = pageRecords / 8
+
 // narrow returns the part of the history in [from, to) that a request has to scan. If one revision
-// changes many keys, the watches of single keys must not each read all of it (ETCD-6).
+// changes many keys, the watches of a few keys must not each read all of it (ETCD-6).
 func (k *space) narrow(req *etcdpb.ChangesRequest, from, to position) (first, end position, err error) {
-	if len(req.Key) == 0 || len(req.RangeEnd) > 0 {
+	if len(req.Key) == 0 {
 		return from, to, nil
 	}
-	newest, err := k.head(req.Key)
-	if err != nil || newest.at.key() < from.key() {
-		return from, from, err
+	heads, more, err := k.heads(req.Key, req.RangeEnd, maxNarrowedKeys)
+	if err != nil || more != nil {
+		return from, to, err
 	}
-	// The newest change is the only one unless another has replaced a version, or written one.
-	first = newest.at
-	err = k.scan(replacedKey(req.Key, from.revision), replacedKey(req.Key, never), func(record string, value []byte) (bool, error) {
+	heads = slices.DeleteFunc(heads, func(h keyHead) bool { return h.at.compare(from) < 0 })
+	if len(heads) == 0 {
+		return from, from, nil
+	}
+	byPosition := func(a, b keyHead) int { return a.at.compare(b.at) }
+	end = slices.MaxFunc(heads, byPosition).at
+	end.index++
+	for _, h := range heads {
+		if once, err := k.changedOnce(h, from.revision); err != nil || !once {
+			return from, end, err
+		}
+	}
+	return slices.MinFunc(heads, byPosition).at, end, nil
+}
+
+// changedOnce reports whether the newest change of a key is its only one from a revision on. Any
+// other change has replaced a version, or has written one that was replaced.
+func (k *space) changedOnce(newest keyHead, from int64) (once bool, err error) {
+	once = true
+	err = k.scan(replacedKey(newest.key, from), replacedKey(newest.key, never), func(record string, value []byte) (bool, error) {
 		var old head
 		err := decodeNumbers(record, value, old.fields())
-		if old.at.revision >= from.revision || record != replacedKey(req.Key, newest.at.revision) {
-			first = from
-		}
+		once = old.at.revision < from && record == replacedKey(newest.key, newest.at.revision)
 		return false, err
 	})
-	return first, position{newest.at.revision, newest.at.index + 1}, err
+	return once, err
 }
 
 // changes reads a page of the history. It ends between two revisions, unless one of them fills it

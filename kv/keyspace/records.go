@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -54,6 +55,10 @@ type position struct {
 	revision int64
 	// index counts the earlier changes of the revision.
 	index int64
+}
+
+func (p position) compare(o position) int {
+	return cmp.Or(cmp.Compare(p.revision, o.revision), cmp.Compare(p.index, o.index))
 }
 
 func (p position) key() string {

@@ -82,11 +82,15 @@ func keyspaceEntries(r *run) {
 			r.requireSuccess(op.Value)
 		}
 	}
-	if r.draw("no watches", "watch each") == "no watches" {
+	watches := r.draw("no watches", "watch each key", "watch small ranges")
+	if watches == "no watches" {
 		return
 	}
 	for i := range r.n {
 		changes := &etcdpb.ChangesRequest{Key: key("a", i), From: &etcdpb.Position{Revision: filledRevision + 1}}
+		if watches == "watch small ranges" {
+			changes.RangeEnd = key("a", i+4)
+		}
 		answer, err := r.machine.QueryKeyspace(keyspaceName, r.encode(&etcdpb.Query{Changes: changes}), math.MaxInt)
 		require.NoError(r.t, err)
 		r.requireSuccess(answer.Reply)
