@@ -18,10 +18,11 @@ func (r *Raft) diskHangs() bool {
 }
 
 // persistTimeout returns how long a Persist may be outstanding. It can wait for a write in progress
-// before its own begins, and two writes that each finish in time are no sign of a hanging disk.
+// before its own begins. Two writes that each finish in time are no reason to end a leadership, but
+// a replica that is so far behind does not seek one.
 func (r *Raft) persistTimeout() time.Duration {
 	limit := diskStallTimeouts * r.cfg.ElectionTimeout
-	if r.writeLatency > limit {
+	if r.role != Leader || r.writeLatency > limit {
 		return limit
 	}
 	return max(limit, 2*r.writeLatency)
