@@ -19,6 +19,18 @@ type lane struct {
 	busyUntil    env.Instant // the end of the time that the last job was charged
 	unacked      int         // jobs between Run and Done
 	stats        LaneStats
+	// By the process's clock, the oldest unfinished job has been the oldest since waitingSince, and
+	// the one before it was the oldest for lastWait.
+	waitingSince, lastWait time.Duration
+}
+
+func (l *lane) idle() bool { return l.jobs.len()+l.unacked == 0 }
+
+// jobDone records that the program has learned of the end of a job.
+func (l *lane) jobDone(now time.Duration) {
+	l.unacked--
+	l.lastWait = now - l.waitingSince
+	l.waitingSince = now
 }
 
 // LaneStats counts what happened to the jobs of one lane of one process.
@@ -35,6 +47,9 @@ func (s LaneStats) Sub(o LaneStats) LaneStats {
 
 func (p *Process) submit(id env.Lane, job env.Job) {
 	l := &p.lanes[id]
+	if l.idle() {
+		l.waitingSince = p.localTime()
+	}
 	l.jobs.put(job)
 	if !l.started {
 		p.startJob(id)
@@ -119,6 +134,7 @@ func (p *Process) dropLanes() {
 		l.jobs.reset()
 		l.started, l.lastDone, l.unacked = false, 0, 0
 		l.busyUntil = 0
+		l.lastWait = 0
 	}
 }
 
@@ -140,3 +156,15 @@ func (p *Process) LaneStats(id env.Lane) LaneStats { return p.lanes[id].stats }
 
 // LaneDepth is the number of jobs of a lane that have not run yet.
 func (p *Process) LaneDepth(id env.Lane) int { return p.lanes[id].jobs.len() }
+
+// LaneLatency returns how long the program has waited for the last job of a lane, or for the
+// current one if that is longer, by its own clock.
+func (p *Process) LaneLatency(id env.Lane) time.Duration {
+	l := &p.lanes[id]
+	if l.idle() {
+		return l.lastWait
+	}
+	return max(l.lastWait, p.localTime()-l.waitingSince)
+}
+
+func (p *Process) localTime() time.Duration { return time.Duration(p.clock.local(int64(p.w.now))) }

@@ -240,7 +240,7 @@ func (p *Process) handle(r *record) {
 		}
 		p.prog.Tick()
 	case KindJobDone:
-		p.lanes[r.lane].unacked--
+		p.lanes[r.lane].jobDone(p.localTime())
 		w.happen(KindJobDone, p, "", uint64(r.lane))
 		r.job.Done()
 	case KindJobRun:

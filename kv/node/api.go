@@ -92,9 +92,6 @@ func (n *Node) WaitsFor() string { return n.control.Startup.WaitsFor() }
 // must be polled every control.IsolationPoll.
 func (n *Node) CutOff() bool { return n.control.Isolation.CutOff() }
 
-// Stalled reports whether the node's disk or engine hangs (HEALTH-1).
-func (n *Node) Stalled() bool { return n.health.monitor.Stalled() }
-
 // NoteRejectedCalls makes the node report an overload that only its shell has seen.
 func (n *Node) NoteRejectedCalls() { n.front.NoteRejectedCalls() }
 

@@ -178,6 +178,10 @@ func (o *groupWatch) checkLease(w *watched, core *raft.Raft, now time.Duration, 
 // a majority, and step down.
 const quorumTimeouts = 3
 
+// slowLinkTimeouts is the most that slow links add to quorumTimeouts. The oracle waits twice for
+// the sum, and a leader allows up to ten more election timeouts for its links (RAFT-22).
+const slowLinkTimeouts = 5
+
 // isolation records since when a leader has lacked a majority, by its own clock, and how many
 // inputs its process had deferred by then. A process that does not run cannot step down.
 type isolation struct {
@@ -194,8 +198,9 @@ func (o *groupWatch) observeQuorum(w *watched, core *raft.Raft) {
 	if s.NoCheckQuorum || o.cluster.World.Now() < w.alone.next {
 		return
 	}
-	// On slow links, the first responses to a leader take that much longer.
-	limit := quorumTimeouts*s.ElectionTimeout + 2*core.RoundTrip()
+	// On slow links, the first responses to a leader take that much longer. The bound keeps a leader
+	// from excusing itself with a wrong estimate.
+	limit := quorumTimeouts*s.ElectionTimeout + min(2*core.RoundTrip(), slowLinkTimeouts*s.ElectionTimeout)
 	if core.Quiescent() || heardFrom(core.Status(), limit) {
 		w.alone = isolation{next: o.cluster.World.Now().Add(s.ElectionTimeout)}
 		return

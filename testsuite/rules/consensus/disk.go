@@ -27,8 +27,9 @@ type disk struct {
 	// applying is set if every turn since applySince has ended with an apply job in progress.
 	applying   bool
 	applySince time.Duration
-	// nodeStalled is set if the node reported a stall after the replica's last turn.
-	nodeStalled bool
+	// nodeLatency is how long the simulated disk or engine had kept the node waiting at the replica's
+	// last turn, for the work of any group.
+	nodeLatency time.Duration
 }
 
 // write is a pending write. By the core's own time, it began between earliest and latest.
@@ -46,8 +47,12 @@ func (d *disk) noteApplying(applying bool, now time.Duration) {
 
 // mayHang reports whether the replica may consider its log or its state machine to hang.
 func (d *disk) mayHang(now, electionTimeout time.Duration) bool {
+	// A node samples its progress only now and then, so it may overestimate a wait a little.
+	if d.nodeLatency > (hangTimeouts-1)*electionTimeout {
+		return true
+	}
 	since := now - hangTimeouts*electionTimeout
-	return d.nodeStalled || len(d.writes) > 0 && d.writes[0].earliest < since || d.applying && d.applySince < since
+	return len(d.writes) > 0 && d.writes[0].earliest < since || d.applying && d.applySince < since
 }
 
 // output checks the log of the core against the entries and snapshots that it has taken.
