@@ -106,7 +106,17 @@ func TestWrongRangeDeletesAreRejected(t *testing.T) {
 			s.entry(2, 5).Report = &Report{Result: machine.Result{Status: status}, State: state}
 		}
 	}
+	withBytes := func(scanned int, change func(*scenario)) func(*scenario) {
+		return func(s *scenario) {
+			s.cfg.DeletedKeyBytes = 1
+			s.cfg.DeleteScanBytes = scanned
+			change(s)
+		}
+	}
 	runFalsifications(t, []falsification{
+		{"too many bytes", "", withBytes(1, deletes(2, machine.StatusConditionFailed, kept))},
+		{"bytes ignored", "model/status", withBytes(1, deletes(2, machine.StatusOK, nil))},
+		{"refused although the bytes fit", "model/status", withBytes(2, deletes(2, machine.StatusConditionFailed, kept))},
 		{"above the limit", "", deletes(1, machine.StatusConditionFailed, kept)},
 		{"limit ignored", "model/status", deletes(1, machine.StatusOK, nil)},
 		{"key survives", "model/state", deletes(2, machine.StatusOK, kept)},

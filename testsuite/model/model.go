@@ -32,6 +32,9 @@ type Config struct {
 	SweepBudget int
 	// MaxLeases is the size of a partition's table of leases, or 0 if it is never reached.
 	MaxLeases int
+	// A range delete fails if its keys in a partition exceed DeletedKeyBytes, or if all keys and
+	// values of its range exceed DeleteScanBytes. Both are 0 if they are never reached.
+	DeletedKeyBytes, DeleteScanBytes int
 	// Sessions, if set, lets the model predict when sessions end and when their windows are full.
 	// Every entry must then have a Report.
 	Sessions SessionLimits
@@ -41,7 +44,7 @@ type Config struct {
 // have a Report.
 func ConfigFor(l *machine.Limits) Config {
 	return Config{
-		SweepBudget: l.MaxSweep, MaxLeases: l.MaxLeases,
+		SweepBudget: l.MaxSweep, MaxLeases: l.MaxLeases, DeletedKeyBytes: 2 * l.MaxResult, DeleteScanBytes: 16 * l.MaxResult,
 		Sessions: SessionLimits{TTL: l.SessionTTL, Count: l.MaxSessions, Window: l.SessionWindow, Results: l.MaxSavedResults},
 	}
 }

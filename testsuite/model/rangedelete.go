@@ -30,14 +30,24 @@ func (d *RangeDelete) String() string { return fmt.Sprintf("%v, which deletes %v
 
 func deletesRange(op *kvop.Op) bool { return op.Kind == kvop.DeleteRange }
 
-// runRangeDelete evaluates a range delete, and reports whether it is within its limit.
+// runRangeDelete evaluates a range delete, and reports whether it is within its limits.
 func (p *partition) runRangeDelete(x *execution, s *step) bool {
+	keyBytes, scanned := 0, 0
 	for _, k := range p.keys {
-		if k.states.now().found && inRange(s.op, k.name) {
+		now := k.states.now()
+		if !now.found || k.name < string(s.op.Key) || !endsAfter(s.op, k.name) {
+			continue
+		}
+		scanned += len(k.name) + len(now.value)
+		if inRange(s.op, k.name) {
+			keyBytes += len(k.name)
 			x.writes[k.name] = state{version: x.index + p.base, writer: x}
 		}
 	}
 	s.changed = true
+	if cfg := &p.model.cfg; cfg.DeletedKeyBytes > 0 && (keyBytes > cfg.DeletedKeyBytes || scanned > cfg.DeleteScanBytes) {
+		return false
+	}
 	return uint64(len(x.writes)) < s.op.RangeArgs.FewerThan
 }
 
