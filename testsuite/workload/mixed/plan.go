@@ -262,6 +262,9 @@ func (s *Step) inTxn() bool {
 	return s.Reads() || s.If == "" && s.Lease == 0 && (s.Op == Put || s.Op == Delete || s.Op == Increment && !s.KeepTTL)
 }
 
+// prefixedLeases is above the number of any lease that is drawn.
+const prefixedLeases = 100
+
 // Prefix implements plan.Prefixer.
 func (w definition) Prefix(p *plan.Plan, prefix string) {
 	calls := w.Of(p)
@@ -271,7 +274,12 @@ func (w definition) Prefix(p *plan.Plan, prefix string) {
 			c.Prefix = prefix + c.Prefix
 		}
 		for j := range c.Steps {
-			c.Steps[j].Key = prefix + c.Steps[j].Key
+			s := &c.Steps[j]
+			s.Key = prefix + s.Key
+			// Restored keys keep their leases, so revoking one of those would delete other keys.
+			if s.Lease != 0 {
+				s.Lease += prefixedLeases
+			}
 		}
 	}
 }
