@@ -44,8 +44,10 @@ type txnTurn struct {
 	current         *Reservation
 	// expected are the keys that the previous attempt read, until this attempt has claimed them.
 	expected [][]byte
-	// claimed are the reads whose keys may still be reserved.
-	claimed []Item
+	// claimed are the reads whose keys may still be reserved. claimedKeys has the keys that the
+	// attempt has claimed.
+	claimed     []Item
+	claimedKeys map[string]bool
 }
 
 // wanted reports whether the next attempt reserves its keys.
@@ -65,6 +67,7 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 		last = max(last, t.current.Hold)
 	}
 	t.began, t.current, t.expected, t.claimed, t.toCopy = now, nil, nil, nil, nil
+	t.claimedKeys = nil
 	// If a copy has not sufficed, what the function reads depends on keys that keep changing.
 	t.copies = t.mayCopy && previous != nil && len(previous.required) == 0 && !t.writes && !t.copies
 	if t.copies {
@@ -76,6 +79,7 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 		return
 	}
 	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: holdFor(last), Shared: !t.writes}
+	t.claimedKeys = map[string]bool{}
 	for _, k := range previous.keys {
 		if k.read.Kind != 0 {
 			t.expected = append(t.expected, k.key)
@@ -89,9 +93,12 @@ func holdFor(last time.Duration) time.Duration { return min(max(2*last, minHold)
 // withExpected appends the other keys of the previous attempt to the first read of an attempt.
 // Transactions that claim all their keys at once rarely wait for each other.
 func (t *txnTurn) withExpected(items []Item) []Item {
-	requested := len(items)
+	if len(t.expected) == 0 {
+		return items
+	}
+	requested := keySet(items)
 	for _, key := range t.expected {
-		if len(items) < maxReservedAtOnce && !hasKey(items[:requested], key) {
+		if len(items) < maxReservedAtOnce && !requested[string(key)] {
 			items = append(items, Item{Kind: Get, Key: key})
 		}
 	}
@@ -99,19 +106,37 @@ func (t *txnTurn) withExpected(items []Item) []Item {
 	return items
 }
 
-// commits reports whether the items of a commit reach all partitions of a claimed read.
-func commits(items []Item, claimed *Item) bool {
-	if claimed.Kind != RequireRange {
-		return hasKey(items, claimed.Key)
+// committed forgets the claims whose reservation a commit has ended.
+func (t *txnTurn) committed(items []Item) {
+	if len(t.claimed) == 0 {
+		return
 	}
+	keys := keySet(items)
+	t.claimed = slices.DeleteFunc(t.claimed, func(claimed Item) bool {
+		if claimed.Kind == RequireRange {
+			return commitsRange(items, &claimed)
+		}
+		return keys[string(claimed.Key)]
+	})
+}
+
+// commitsRange reports whether the items of a commit reach all partitions of a claimed range.
+func commitsRange(items []Item, claimed *Item) bool {
 	prefix := claimed.keyRange().CommonPrefix()
 	return slices.ContainsFunc(items, func(it Item) bool {
 		return it.Kind == RequireRange && bytes.HasPrefix(prefix, it.keyRange().CommonPrefix())
 	})
 }
 
-func hasKey(items []Item, key []byte) bool {
-	return slices.ContainsFunc(items, func(it Item) bool { return it.Kind != RequireRange && bytes.Equal(it.Key, key) })
+// keySet returns the keys of the items that are not ranges.
+func keySet(items []Item) map[string]bool {
+	keys := make(map[string]bool, len(items))
+	for i := range items {
+		if items[i].Kind != RequireRange {
+			keys[string(items[i].Key)] = true
+		}
+	}
+	return keys
 }
 
 // attach adds the attempt's reservation, if it has one, to an operation.
@@ -135,7 +160,8 @@ func (t *txnTurn) attach(action TxnAction, op *Op) {
 }
 
 func (t *txnTurn) claim(key []byte) {
-	if !hasKey(t.claimed, key) {
+	if !t.claimedKeys[string(key)] {
+		t.claimedKeys[string(key)] = true
 		t.claimed = append(t.claimed, Item{Kind: Get, Key: bytes.Clone(key)})
 	}
 }
@@ -145,8 +171,8 @@ func (t *txnTurn) claim(key []byte) {
 // read.
 func (t *txnTurn) completed(step *TxnStep, done *Completion) (rejected bool) {
 	switch {
-	case done.Err == nil && step.Action == TxnCommit: // the commit has ended the reservation of its keys
-		t.claimed = slices.DeleteFunc(t.claimed, func(it Item) bool { return commits(step.Op.Items, &it) })
+	case done.Err == nil && step.Action == TxnCommit:
+		t.committed(step.Op.Items)
 	case done.Err == nil:
 		t.contended = t.contended || done.Result.contended
 	case t.current != nil && step.Action != TxnCommit:
