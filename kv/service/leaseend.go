@@ -39,10 +39,36 @@ func (s *Service) endLease(ctx context.Context, c *client.Client, id uint64) (fo
 // ended is called for a lease that has lost its record or another part. It returns errNoLease once
 // nothing is left of the lease.
 func (x *Execution) ended(ctx context.Context, id uint64) error {
-	if _, err := x.service.endLease(ctx, x.Client, id); err != nil {
-		return notApplied(ctx, err)
+	// A cleanup may write to every partition, and the holder keeps renewing until it has a response.
+	// If each renewal had its own cleanup, a slow cluster would never finish any of them.
+	own := &cleanup{done: make(chan struct{})}
+	for {
+		other, running := x.service.cleanups.LoadOrStore(id, own)
+		if !running {
+			break
+		}
+		select {
+		case <-other.(*cleanup).done:
+		case <-ctx.Done():
+			return interrupted(ctx.Err(), context.Cause(ctx))
+		}
+		if other.(*cleanup).err == nil {
+			return errNoLease
+		}
+	}
+	_, own.err = x.service.endLease(ctx, x.Client, id)
+	x.service.cleanups.Delete(id)
+	close(own.done)
+	if own.err != nil {
+		return notApplied(ctx, own.err)
 	}
 	return errNoLease
+}
+
+// cleanup is a call of endLease for a lease that has already ended. err is valid after done.
+type cleanup struct {
+	done chan struct{}
+	err  error
 }
 
 // lateParts ends the parts that this node has added late in the life of a lease. Such a part starts

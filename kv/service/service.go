@@ -51,6 +51,8 @@ type Service struct {
 	late                           lateParts
 	isolation                      isolation
 	problems
+	// cleanups maps the IDs of ended leases to the *cleanup in progress.
+	cleanups sync.Map
 
 	// stopping ends the calls that wait, and closed ends all work.
 	stopping, closed context.Context
