@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// resendAfter is how long a coordinator waits for a vote before it first resends the request.
+	// resendAfter is the least time that a coordinator waits before it first resends a request.
 	resendAfter = 200 * time.Millisecond
 	// minBackoff and maxBackoff bound the scale of the random delay between two attempts.
 	minBackoff = time.Millisecond
@@ -50,13 +50,15 @@ type coordination struct {
 	unused bool
 	// votes[i] is the vote of the participant Parts[i+1] in the current attempt.
 	votes []vote
-	// retries counts the failed attempts. sends counts how often the prepare requests of the
-	// current attempt were sent.
+	// retries counts the failed attempts. sends counts how often the current attempt has asked for
+	// its reservation.
 	retries, sends int
-	// deadline is the time to give up. next is the time to resend requests or to start an attempt.
-	deadline, next env.Instant
-	waiter         replica.Writer
-	usage          readUsage
+	// began is the start of the coordination, and preparingSince that of its last phase one.
+	began, preparingSince env.Instant
+	// next is the time to resend requests or to start an attempt.
+	next   env.Instant
+	waiter replica.Writer
+	usage  readUsage
 	turnTaking
 }
 
@@ -66,6 +68,9 @@ type vote struct {
 	prepared bool
 	ref      machine.PreparedRef
 	results  []machine.OpResult
+	// The request has this size, and has been sent so many times, most recently at sent.
+	bytes, sends int
+	sent         env.Instant
 }
 
 // Begin starts to coordinate a transaction whose coordinator partition this node leads. w receives
@@ -87,7 +92,7 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 	now := node.Now()
 	c := &coordination{
 		manager: m, Txn: t, id: id, term: term, phase: checking, votes: make([]vote, len(t.Parts)-1),
-		deadline: now.Add(m.limits.Timeout), next: now.Add(m.limits.Timeout), waiter: w,
+		began: now, next: now.Add(m.limits.Timeout), waiter: w,
 	}
 	m.running[id] = c
 	m.order = append(m.order, c)
@@ -133,31 +138,53 @@ func (c *coordination) startAttempt() {
 func (c *coordination) prepare() {
 	m := c.manager
 	m.attempts++
-	c.attempt, c.phase, c.sends = machine.Attempt{Term: c.term, Count: m.attempts}, preparing, 0
+	c.attempt = machine.Attempt{Term: c.term, Count: m.attempts}
+	c.phase = preparing
+	c.preparingSince = m.outbox.node.Now()
 	clear(c.votes)
 	c.sendPrepares()
 }
 
-// sendPrepares sends a prepare request to each participant that has not voted yet.
+// sendPrepares sends the prepare requests that are due, to the participants that have not voted.
 func (c *coordination) sendPrepares() {
-	out := &c.manager.outbox
+	now := c.manager.outbox.node.Now()
+	next := env.Never
 	for i, p := range c.Parts[1:] {
-		if c.votes[i].prepared {
+		v := &c.votes[i]
+		if v.prepared {
 			continue
 		}
-		command := machine.Command{
-			Kind: machine.CmdPrepare, Time: out.node.WallNow(), Session: c.Session, Seq: c.Seq, Ops: p.Ops,
-			Txn: &machine.TxnPart{Coordinator: c.id.Coordinator, Attempt: c.attempt},
+		if v.sends == 0 || now >= c.resendAt(p, v) {
+			c.sendPrepare(now, p, v)
 		}
-		out.send(c.sends, &message{
-			kind: msgPrepare, group: p.Group, id: c.id, attempt: c.attempt, index: c.Ticket.ID, body: machine.AppendCommand(nil, &command),
-		})
 		if c.phase != preparing { // a participant on this node has rejected the request at once
 			return
 		}
+		next = min(next, c.resendAt(p, v))
 	}
-	c.waitUntil(out.node.Now().Add(resendAfter << min(c.sends, 3)))
-	c.sends++
+	c.waitUntil(next)
+}
+
+func (c *coordination) sendPrepare(now env.Instant, p Part, v *vote) {
+	out := &c.manager.outbox
+	body := machine.AppendCommand(nil, &machine.Command{
+		Kind: machine.CmdPrepare, Time: out.node.WallNow(), Session: c.Session, Seq: c.Seq, Ops: p.Ops,
+		Txn: &machine.TxnPart{Coordinator: c.id.Coordinator, Attempt: c.attempt},
+	})
+	v.bytes = len(body)
+	v.sent = now
+	v.sends++
+	out.send(v.sends-1, &message{
+		kind: msgPrepare, group: p.Group, id: c.id, attempt: c.attempt, index: c.Ticket.ID,
+		decision: uint64(now.Sub(c.preparingSince)), body: body,
+	})
+}
+
+// resendAt returns when a prepare request counts as lost. The time moves back while the
+// participant responds ever more slowly to other transactions.
+func (c *coordination) resendAt(p Part, v *vote) env.Instant {
+	backoff := resendAfter / 2 << min(v.sends, 4)
+	return v.sent.Add(max(backoff, c.manager.timeouts.resendAfter(p.Group, v.bytes)))
 }
 
 // waitUntil sets the time at which turnRunning continues the transaction.
@@ -176,16 +203,22 @@ func (m *Manager) receiveVote(msg *message) bool {
 	if m.limits.Observer.If(limit.TxnHeavyBytes, len(msg.body) >= m.limits.HeavyBytes) {
 		m.memory.noteHeavy(msg.id)
 	}
+	now := m.outbox.node.Now()
 	c := m.running[msg.id]
 	if c == nil || c.phase != preparing || c.attempt != msg.attempt {
+		m.timeouts.noteLateVote(now, msg.attempt.Count)
 		return true
 	}
 	i := slices.IndexFunc(c.Parts[1:], func(p Part) bool { return p.Group == msg.participant })
 	if i < 0 || c.votes[i].prepared {
 		return i >= 0
 	}
+	m.outbox.noteRoute(msg)
 	switch res.Status {
 	case machine.StatusOK:
+		// The wait for copies that were lost must not count, or each loss would delay the next resend.
+		sent := c.preparingSince.Add(time.Duration(msg.decision))
+		m.timeouts.noteVote(now, msg.participant, now.Sub(sent))
 		c.votes[i] = vote{prepared: true, ref: machine.PreparedRef{Group: msg.participant, Index: msg.index}, results: res.Ops}
 		m.memory.hold(&c.usage, res.Ops)
 		switch {
@@ -287,7 +320,7 @@ func (c *coordination) sendAborts() {
 // retry aborts an attempt that ran into a key lock or a limit, and schedules the next attempt after
 // a random backoff.
 func (c *coordination) retry() {
-	if c.manager.outbox.node.Now() >= c.deadline {
+	if now := c.manager.outbox.node.Now(); now >= c.deadline(now) {
 		c.giveUp(replica.Locked)
 		return
 	}
@@ -303,6 +336,19 @@ func (c *coordination) backOff() {
 	scale := min(minBackoff<<min(c.retries, 10), maxBackoff)
 	c.retries++
 	c.waitUntil(now.Add(scale/4 + time.Duration(c.manager.rng.Int64N(int64(scale)))))
+}
+
+// deadline returns the time to give up.
+func (c *coordination) deadline(now env.Instant) env.Instant {
+	return c.began.Add(c.manager.timeouts.transaction(now))
+}
+
+// timeOut ends a coordination that has reached its deadline.
+func (c *coordination) timeOut() {
+	if t := &c.manager.timeouts; c.phase == preparing {
+		t.timedOut = max(t.timedOut, c.attempt.Count)
+	}
+	c.giveUp(replica.Locked)
 }
 
 // giveUp ends the coordination without a result. It aborts the prepared parts at once, unless the
@@ -352,8 +398,10 @@ func (m *Manager) turnRunning(now env.Instant) {
 			c.giveUp(replica.NotLeader)
 		case c.next > now:
 			m.next = min(m.next, c.next)
-		case now >= c.deadline:
-			c.giveUp(replica.Locked)
+		case now >= c.deadline(now):
+			c.timeOut()
+		case c.phase == checking:
+			c.waitUntil(c.deadline(now))
 		case c.phase == reserving:
 			c.sendReserves()
 		case c.phase == preparing:

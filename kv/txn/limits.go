@@ -35,7 +35,7 @@ type Limits struct {
 	Forget int
 	// DeletedKeys bounds the keys of a range delete. It must not exceed kvop.MaxDeletedKeys.
 	DeletedKeys int
-	// Timeout is how long a coordinator keeps retrying a transaction.
+	// Timeout is how long a coordinator keeps retrying a transaction, unless partitions are slow.
 	Timeout time.Duration
 	// ScanEvery is how often a leader scans its partition for pending transactions.
 	ScanEvery time.Duration

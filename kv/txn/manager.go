@@ -2,6 +2,7 @@ package txn
 
 import (
 	"math/rand/v2"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/limit"
 
@@ -28,7 +29,7 @@ type Node interface {
 	// this node. try counts the earlier sends of the payload, so that retries can go to other
 	// nodes.
 	Send(g raft.GroupID, try int, payload []byte)
-	// Answer sends a payload to the node that made a request.
+	// Answer sends a payload to a certain node, usually the one that made a request.
 	Answer(to env.NodeID, payload []byte)
 }
 
@@ -54,6 +55,7 @@ type Manager struct {
 	limits       Limits
 	outbox       outbox
 	resolver     resolver
+	timeouts     timeouts
 	rng          *rand.Rand
 	reservations Reservations
 	// attempts is the machine.Attempt.Count of the newest attempt. All transactions share the
@@ -76,13 +78,14 @@ func New(node Node, reservations Reservations, self env.NodeID, seed uint64, lim
 	m := &Manager{
 		limits:       limits,
 		reservations: reservations,
-		outbox:       outbox{node: node, self: self, proposed: map[proposalKey]bool{}},
+		outbox:       outbox{node: node, self: self, proposed: map[proposalKey]bool{}, relays: map[raft.GroupID]env.NodeID{}},
 		rng:          rand.New(rand.NewPCG(seed, 0x74786e)),
 		running:      map[machine.TxnID]*coordination{},
 		next:         env.Never,
 	}
 	m.memory = readMemory{limits: &m.limits, heavy: map[machine.TxnID]bool{}}
-	m.resolver = resolver{limits: &m.limits, outbox: &m.outbox, groups: map[raft.GroupID]*pendingGroup{}, next: env.Never}
+	m.timeouts = timeouts{limits: &m.limits, latency: map[raft.GroupID]time.Duration{}}
+	m.resolver = resolver{limits: &m.limits, timeouts: &m.timeouts, outbox: &m.outbox, groups: map[raft.GroupID]*pendingGroup{}, next: env.Never}
 	return m
 }
 
@@ -95,10 +98,18 @@ func (m *Manager) NotePending(id raft.GroupID) { m.resolver.notePending(id) }
 
 // Receive processes a payload that a node sent with Send or Answer. It returns false if the payload
 // is malformed.
-func (m *Manager) Receive(payload []byte) bool {
+func (m *Manager) Receive(from env.NodeID, payload []byte) bool {
 	msg, err := decode(payload)
 	if err != nil {
 		return false
+	}
+	msg.lastHop = from
+	if m.outbox.node.Leads(msg.group) == 0 && (!msg.isResponse() || msg.hops > 0) {
+		msg.hops++
+		if !m.limits.Observer.If(limit.TxnHops, int(msg.hops) > m.limits.Hops) {
+			m.outbox.node.Send(msg.group, 0, msg.append(nil))
+		}
+		return true
 	}
 	switch msg.kind {
 	case msgVote:
@@ -107,19 +118,8 @@ func (m *Manager) Receive(payload []byte) bool {
 		if c := m.running[msg.id]; c != nil {
 			c.granted(msg.participant)
 		}
-		return true
 	case msgCommitAck:
 		m.resolver.receiveCommitAck(&msg)
-		return true
-	}
-	if m.outbox.node.Leads(msg.group) == 0 {
-		msg.hops++
-		if !m.limits.Observer.If(limit.TxnHops, int(msg.hops) > m.limits.Hops) {
-			m.outbox.node.Send(msg.group, 0, msg.append(nil))
-		}
-		return true
-	}
-	switch msg.kind {
 	case msgQuery:
 		m.receiveQuery(&msg)
 	case msgRelease:

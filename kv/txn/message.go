@@ -16,10 +16,11 @@ type messageKind byte
 
 const (
 	// msgPrepare asks a participant to prepare its part. The body is the CmdPrepare command, and
-	// index is the ID of the transaction's reservation, or 0.
+	// index is the ID of the transaction's reservation, or 0. decision is the time in nanoseconds
+	// since the first copy of the request was sent.
 	msgPrepare messageKind = 1
 	// msgVote responds to msgPrepare. The body is the result of the command, and index is the log
-	// index of the prepared part.
+	// index of the prepared part. decision is that of the request, or 0 from older versions.
 	msgVote messageKind = 2
 	// msgCommit asks a participant to commit the part that it prepared at index. decision is the
 	// log index of the decision that lists this part.
@@ -50,9 +51,12 @@ type message struct {
 	// group is the destination partition. A node that does not lead it forwards requests to the
 	// presumed leader.
 	group raft.GroupID
-	// from is the node that receives the response. hops counts how often the request was forwarded.
+	// from is the node that receives the response. hops counts how often the message was forwarded.
+	// A response is only forwarded if hops is not 0.
 	from env.NodeID
 	hops uint64
+	// lastHop is the node from which the message has arrived. It is not encoded.
+	lastHop env.NodeID
 
 	id      machine.TxnID
 	attempt machine.Attempt
@@ -60,6 +64,10 @@ type message struct {
 	participant     raft.GroupID
 	index, decision uint64
 	body            []byte
+}
+
+func (m *message) isResponse() bool {
+	return m.kind == msgVote || m.kind == msgReserved || m.kind == msgCommitAck
 }
 
 func (m *message) append(dst []byte) []byte {

@@ -15,6 +15,9 @@ type outbox struct {
 	// yet. A resent request does not propose its command again, because that would make a slow
 	// partition even slower.
 	proposed map[proposalKey]bool
+	// relays has the nodes through which to reach the partitions whose leaders have no working link
+	// to this node (TPC-11).
+	relays map[raft.GroupID]env.NodeID
 }
 
 // proposalKey identifies the command that a request asks for.
@@ -29,6 +32,10 @@ type proposalKey struct {
 // send sends a request to the leader of its group. try is the number of earlier sends.
 func (o *outbox) send(try int, request *message) {
 	request.from = o.self
+	if relay := o.relays[request.group]; relay != 0 && try == 0 {
+		o.node.Answer(relay, request.append(nil))
+		return
+	}
 	o.node.Send(request.group, try, request.append(nil))
 }
 
@@ -39,9 +46,23 @@ func (o *outbox) sendCommit(coordinator raft.GroupID, ref machine.PreparedRef, t
 	})
 }
 
-// respond sends a response to the node that made a request.
+// respond sends a response to the node that made a request. If the request was forwarded, the
+// direct link may be broken, so a copy goes back through the node that has forwarded it.
 func (o *outbox) respond(request *message, response message) {
 	o.node.Answer(request.from, response.append(nil))
+	if request.lastHop != request.from && request.from != o.self {
+		response.hops = 1
+		o.node.Answer(request.lastHop, response.append(nil))
+	}
+}
+
+// noteRoute learns the way to a participant from the copy of its vote that has arrived first.
+func (o *outbox) noteRoute(vote *message) {
+	if vote.hops == 0 {
+		delete(o.relays, vote.participant)
+	} else {
+		o.relays[vote.participant] = vote.lastHop
+	}
 }
 
 // proposeOnce proposes a command unless the same command is already in flight, and calls applied

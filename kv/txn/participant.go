@@ -17,7 +17,7 @@ func (m *Manager) participate(msg *message) bool {
 		m.proposePrepare(key, msg, &command, func(res *machine.Result) {
 			out.respond(msg, message{
 				kind: msgVote, group: msg.id.Coordinator, participant: msg.group, id: msg.id, attempt: msg.attempt,
-				index: res.ResultIndex, body: machine.AppendResult(nil, res),
+				index: res.ResultIndex, decision: msg.decision, body: machine.AppendResult(nil, res),
 			})
 		})
 		return true

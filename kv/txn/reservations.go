@@ -191,7 +191,7 @@ func (m *Manager) receiveReserve(msg *message) bool {
 	if err != nil || msg.index == 0 {
 		return false
 	}
-	request := message{from: msg.from} // the body need not stay in memory
+	request := message{from: msg.from, lastHop: msg.lastHop} // the body need not stay in memory
 	response := message{kind: msgReserved, group: msg.id.Coordinator, participant: msg.group, id: msg.id}
 	ticket := reserve.Ticket{ID: msg.index, Since: command.Time, Hold: time.Duration(msg.decision)}
 	m.reservations.Reserve(ticket, Part{Group: msg.group, Ops: command.Ops}, func() { m.outbox.respond(&request, response) })

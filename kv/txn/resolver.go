@@ -25,9 +25,10 @@ const forgetsPerScan = 3
 // commit requests until all participants have acknowledged them. For a prepared part, it queries
 // the decision.
 type resolver struct {
-	limits *Limits
-	outbox *outbox
-	groups map[raft.GroupID]*pendingGroup
+	limits   *Limits
+	timeouts *timeouts
+	outbox   *outbox
+	groups   map[raft.GroupID]*pendingGroup
 	// next is the earliest deadline of the groups.
 	next env.Instant
 }
@@ -130,7 +131,7 @@ func (r *resolver) resolve(g *pendingGroup, prepared []machine.PreparedTxn, deci
 		return now.Sub(at)
 	}
 	for _, ref := range decided {
-		if age := ageOf(ref); firstScan || age >= r.limits.ScanEvery {
+		if age := ageOf(ref); firstScan || age >= max(r.limits.ScanEvery, r.timeouts.resendAfter(ref.Group, 0)) {
 			r.limits.Observer.If(limit.TxnScanEvery, !firstScan)
 			r.outbox.sendCommit(g.id, ref, int(age/r.limits.ScanEvery))
 		}

@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -94,5 +95,42 @@ func TestHeavyTransactionsComplete(t *testing.T) {
 			w.commit(p, 1)
 		}
 		w.run()
+	}
+}
+
+// Goal: TPC-10, a transaction commits even if each prepare takes longer than Limits.Timeout.
+// Method: only the prepares of one partition take time, and the client retries as a real one does.
+func TestTransactionOutlastsTheTimeoutOfASlowParticipant(t *testing.T) {
+	const tick, prepareTime = 10 * time.Millisecond, 15 * time.Second
+	w := newWorld(t, 1)
+	w.healed = true
+	c := &client{w: w, over: []int{0, 1}, seq: 1}
+	slow := w.partitions[1]
+	var worked time.Duration
+	for c.res == nil || c.res.Status != machine.StatusOK {
+		require.Less(t, time.Duration(w.now), 8*prepareTime)
+		if c.res != nil {
+			c.res = nil
+			c.seq++
+		}
+		c.step()
+		w.commit(w.partitions[0], 1)
+		if len(slow.proposed) > 0 {
+			worked += tick
+			if worked >= prepareTime || machine.KindOf(slow.proposed[0].entry.Data) != machine.CmdPrepare {
+				worked = 0
+				w.commit(slow, 1)
+			}
+		}
+		for len(w.todo) > 0 {
+			w.do()
+		}
+		for len(w.inFlight) > 0 {
+			w.deliver()
+		}
+		w.now = w.now.Add(tick)
+		for _, n := range w.nodes {
+			n.manager.Turn(w.now)
+		}
 	}
 }

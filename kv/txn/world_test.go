@@ -47,6 +47,7 @@ type world struct {
 var specification = commitcheck.Compile()
 
 type packet struct {
+	from    env.NodeID
 	to      int
 	payload []byte
 }
@@ -218,7 +219,7 @@ func (n *node) Send(g raft.GroupID, try int, payload []byte) {
 }
 
 func (n *node) Answer(to env.NodeID, payload []byte) {
-	n.inFlight = append(n.inFlight, packet{int(to) - 1, payload})
+	n.inFlight = append(n.inFlight, packet{env.NodeID(n.id + 1), int(to) - 1, payload})
 }
 
 // step lets one thing happen.
@@ -263,7 +264,7 @@ func (w *world) deliver() {
 		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}
 	if fate > 0 && fate != 2 {
-		require.True(w.t, w.nodes[x.to].manager.Receive(slices.Clone(x.payload)))
+		require.True(w.t, w.nodes[x.to].manager.Receive(x.from, slices.Clone(x.payload)))
 	}
 }
 

@@ -27,9 +27,9 @@ func newTransactions(b *backend) *Transactions {
 }
 
 // Receive processes a message of two-phase commit. It returns false if it drops the payload.
-func (t *Transactions) Receive(_ env.Instant, _ env.NodeID, payload []byte) bool {
+func (t *Transactions) Receive(_ env.Instant, from env.NodeID, payload []byte) bool {
 	m, err := envelope.Decode(payload)
-	return err == nil && t.manager.Receive(m.Txn)
+	return err == nil && t.manager.Receive(from, m.Txn)
 }
 
 // Turn does the work that is due, and returns when it must be called again.
@@ -49,7 +49,7 @@ type txnNode struct {
 	*backend
 	env.Clock
 	// deliverLocally receives the messages that the node sends to itself.
-	deliverLocally func(message []byte) bool
+	deliverLocally func(from env.NodeID, message []byte) bool
 }
 
 // Leads implements txn.Node.
@@ -106,7 +106,7 @@ func (n *txnNode) Answer(to env.NodeID, payload []byte) {
 	switch to {
 	case 0:
 	case n.cfg.ID:
-		n.deliverLocally(payload)
+		n.deliverLocally(to, payload)
 	default:
 		n.Host.Send(to, env.ChannelLog, envelope.AppendTxn(nil, payload))
 	}
