@@ -9,4 +9,6 @@
 //	       latency is high.
 //	FLOW-2 A Shedder sheds every request whose timeout is over. It sheds no other request unless
 //	       that has happened, so a burst that fits its deadlines is served completely.
+//	FLOW-3 Windows that share a resource keep the latency below the timeouts of their requests, as
+//	       far as the load causes it.
 package flow

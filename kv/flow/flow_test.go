@@ -73,12 +73,29 @@ func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
 	require.Equal(t, 100*cost, w.Limit())
 }
 
+func TestOneCheapRequestDoesNotInflateTheWindow(t *testing.T) {
+	var w Window
+	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), false)
+	require.Equal(t, MinWindow, w.Limit())
+}
+
+// FLOW-3: tight deadlines do not close the window if the load is not what makes requests late.
+func TestLateWindowOpensIfOnlyTheLatencyIsHigh(t *testing.T) {
+	var s server
+	s.saturate(time.Second, ms, ms)
+	for range 60 {
+		s.ObserveDeadline(s.now, s.now.Add(-time.Second), s.now)
+		s.saturate(500*ms, 500*ms, 0)
+	}
+	require.GreaterOrEqual(t, s.Limit(), 4096*cost)
+}
+
 // FLOW-2.
 func TestRequestsAreShedEarlyOnlyAfterOneHasExpired(t *testing.T) {
 	var s Shedder
 	now := env.Instant(time.Hour)
 	sheds := func(waited, timeout time.Duration) bool {
-		return s.Sheds(now, now.Add(-waited), now.Add(timeout-waited))
+		return s.Sheds(now, now.Add(-waited), now.Add(timeout-waited), 0)
 	}
 	require.False(t, sheds(999*ms, time.Second))
 	require.True(t, sheds(time.Second, time.Second))
@@ -87,4 +104,17 @@ func TestRequestsAreShedEarlyOnlyAfterOneHasExpired(t *testing.T) {
 	require.False(t, sheds(4*time.Second, 5*time.Second), "a patient caller")
 	now = now.Add(shedFor)
 	require.False(t, sheds(999*ms, time.Second))
+}
+
+func TestSlowRequestsAreShedEarlier(t *testing.T) {
+	var s Shedder
+	now := env.Instant(time.Hour)
+	sheds := func(waited, latency time.Duration) bool {
+		return s.Sheds(now, now.Add(-waited), now.Add(time.Second-waited), latency)
+	}
+	require.False(t, sheds(900*ms, 400*ms), "nothing has expired yet")
+	s.Expired(now, time.Second)
+	require.True(t, sheds(200*ms, 400*ms))
+	require.False(t, sheds(199*ms, 400*ms))
+	require.False(t, sheds(99*ms, time.Minute), "the latency of a stall")
 }

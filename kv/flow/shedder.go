@@ -15,7 +15,8 @@ const shedFor = time.Second
 //
 // Dropping only expired requests is not enough. Under a lasting overload the oldest request is
 // always about to expire, so all work would be finished too late. Once a request has expired, the
-// Shedder therefore also sheds those that have used up half of their time.
+// Shedder therefore also sheds those that have used up half of their time, or less if
+// requests take long once they have started.
 type Shedder struct {
 	// Requests are shed early until this time, if their timeout is at most twice expired. One
 	// impatient caller thus costs the patient ones nothing.
@@ -23,12 +24,16 @@ type Shedder struct {
 	expired time.Duration
 }
 
-// Sheds reports whether a request that is next in the queue must be rejected.
-func (s *Shedder) Sheds(now, arrived, deadline env.Instant) bool {
-	switch timeout := deadline.Sub(arrived); {
+// Sheds reports whether a request that is next in the queue must be rejected. latency is the time
+// that it is expected to take once it has started, or 0.
+func (s *Shedder) Sheds(now, arrived, deadline env.Instant, latency time.Duration) bool {
+	timeout := deadline.Sub(arrived)
+	// The newest requests are always served, because the latency may be out of date.
+	maxWait := max(min(timeout/2, timeout-2*latency), timeout/10)
+	switch {
 	case now >= deadline:
 		s.Expired(now, timeout)
-	case now >= s.until || timeout/2 > s.expired || now.Sub(arrived) < timeout/2:
+	case now >= s.until || timeout/2 > s.expired || now.Sub(arrived) < maxWait:
 		return false
 	default:
 		s.until = now.Add(shedFor)

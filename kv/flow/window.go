@@ -9,7 +9,7 @@ import (
 
 const (
 	// MinWindow is the limit of a Window before the first sample. The limit falls below it only
-	// while requests wait.
+	// while requests wait, or come close to their deadlines.
 	MinWindow = 32 << 10
 	// maxWindow keeps estimates from overflowing.
 	maxWindow = 1 << 30
@@ -20,10 +20,18 @@ const (
 	delayPerBase = 3
 	maxDelay     = time.Second
 
+	// maxGrowth bounds the limit by the cost that a sample has seen in flight. The latency of a few
+	// cheap requests says little about a burst of expensive ones.
+	maxGrowth = 16
+
 	// keepLimitFor is how long the limit outlasts a lighter load, whose samples underestimate it.
 	keepLimitFor = time.Second
 	// probeEvery is the least time between two measurements of the base latency, in latencies.
 	probeEvery = 16
+	// lateFor is how long a sample that came close to its deadline keeps the window cautious.
+	lateFor = 10 * time.Second
+	// minPeriod is the length of the periods of a recentMin.
+	minPeriod = 5 * time.Second
 )
 
 // Sample is a request whose latency is being measured. The zero value is none.
@@ -43,6 +51,10 @@ func (s *Sample) Valid() bool { return s.inFlight > 0 }
 // Window limits the cost of the requests in flight (FLOW-1). Costs are in bytes. The zero value is
 // ready for use.
 type Window struct {
+	// Phases is the number of log entries that a request waits for in succession, if that is more
+	// than one. Each of them may be delayed by maxDelay.
+	Phases int
+
 	limit   int
 	limitAt env.Instant
 	// base is the latency of a request that waits for no other, and latency that of the last sample.
@@ -51,6 +63,10 @@ type Window struct {
 	busySince env.Instant
 	probing   bool
 	nextProbe env.Instant
+	lowest    recentMin
+	// late is set if a sample has recently come close to its deadline, which counts until lateUntil.
+	late      bool
+	lateUntil env.Instant
 }
 
 // Limit returns the cost that may be in flight. One request is always allowed.
@@ -70,9 +86,19 @@ func (w *Window) Sample(now env.Instant, cost, inFlight int, wasIdle bool) Sampl
 	return Sample{started: now, inFlight: inFlight, busySince: w.busySince, alone: inFlight == cost}
 }
 
+// ObserveDeadline records how a completed sample has met its deadline (FLOW-3). It is called before
+// Observe, if the request has one.
+func (w *Window) ObserveDeadline(now, arrived, deadline env.Instant) {
+	if deadline.Sub(now) < deadline.Sub(arrived)/4 {
+		w.lateUntil = now.Add(lateFor)
+	}
+}
+
 // Observe adapts the limit to a completed sample. backlogged says whether requests are waiting.
 func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	w.latency = now.Sub(s.started)
+	w.lowest.add(now, w.latency)
+	w.late = now < w.lateUntil
 	switch {
 	case s.alone && w.probing, w.latency < w.base:
 		w.base = w.latency
@@ -83,7 +109,8 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	// Requests complete in batches. The latency of one that arrived just before the end of a long
 	// batch would overstate the rate.
 	estimate := Scale(s.inFlight, now.Sub(s.busySince), w.target())
-	if !backlogged {
+	estimate = min(estimate, max(maxGrowth*s.inFlight, MinWindow))
+	if !backlogged && (s.alone || !w.late) {
 		estimate = max(estimate, MinWindow)
 	}
 	w.busySince = now
@@ -106,17 +133,51 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 
 // target returns the latency that the window aims at.
 func (w *Window) target() time.Duration {
-	return w.base + min(minDelay+delayPerBase*w.base, maxDelay)
+	target := w.base + min(minDelay+delayPerBase*w.base, maxDelay*time.Duration(max(w.Phases, 1)))
+	if !w.late {
+		return target
+	}
+	// Windows that share a disk or a link each take the queue of the others for base latency, and so
+	// raise each other's targets. The lowest latency is slower to follow them. A request may wait for
+	// one batch before its own, so the window needs more than twice that latency to grow.
+	lowest := w.lowest.value()
+	return min(target, max(lowest*5/2, lowest+minDelay))
 }
+
+// Latency returns the latency of the last sample.
+func (w *Window) Latency() time.Duration { return w.latency }
 
 // Patience returns how long nothing may complete before the requests in flight count as blocked,
 // for example by key locks. The caller should then call EndProbe, and start one more request.
 func (w *Window) Patience() time.Duration { return 2 * max(w.target(), w.latency) }
 
-// EndProbe stops waiting for a request to run alone.
-func (w *Window) EndProbe() { w.probing = false }
+// EndProbe stops waiting for a request to run alone. The lowest recent latency must then stand in
+// for its result, or a machine that has become slow would keep a tiny window until the next probe.
+func (w *Window) EndProbe() {
+	if w.probing {
+		w.base = max(w.base, w.lowest.value())
+	}
+	w.probing = false
+}
 
 // Scale returns the cost that completes within target, if inFlight has completed within latency.
 func Scale(inFlight int, latency, target time.Duration) int {
 	return int(min(int64(inFlight)*target.Microseconds()/max(latency.Microseconds(), 1), maxWindow))
 }
+
+// recentMin is the minimum of the values in the current and the previous period.
+type recentMin struct {
+	current, previous time.Duration
+	periodEnd         env.Instant
+}
+
+func (m *recentMin) add(now env.Instant, value time.Duration) {
+	if now >= m.periodEnd {
+		m.previous = cmp.Or(m.current, value)
+		m.current = value
+		m.periodEnd = now.Add(minPeriod)
+	}
+	m.current = min(m.current, value)
+}
+
+func (m *recentMin) value() time.Duration { return min(m.current, m.previous) }

@@ -103,7 +103,7 @@ func (o *op) throttled() bool {
 // shed ends a throttled operation that is no longer worth sending (FLOW-2), and reports whether it
 // has.
 func (c *Core) shed(now env.Instant, o *op) bool {
-	if !o.throttled() || o.deadline == 0 || !c.shedder.Sheds(now, o.submitted, o.deadline) {
+	if !o.throttled() || o.deadline == 0 || !c.shedder.Sheds(now, o.submitted, o.deadline, 0) {
 		return false
 	}
 	if now < o.deadline {

@@ -101,7 +101,9 @@ func (b *backlog) admit(q *request) bool {
 // tryStart counts a request as started if there is room for it in the window.
 func (p *backlogQueue) tryStart(q *request, window int) bool {
 	b := p.backlog
-	if allowed := min(window, b.maxStarted); b.started+q.cost > allowed && !p.mayExceed(q, allowed) {
+	// The window is rounded to whole requests. Rounding down would keep a small one from growing.
+	fits := b.started+q.cost/2 <= window && b.started+q.cost <= b.maxStarted
+	if !fits && !p.mayExceed(q, min(window, b.maxStarted)) {
 		return false
 	}
 	b.wasIdle = b.wasIdle || b.started == 0
@@ -132,7 +134,7 @@ func (p *backlogQueue) finished(q *request, executed bool) {
 	b.started -= q.cost
 	b.finishedSome = true
 	if q.sample.Valid() && executed {
-		b.window.Observe(b.Host.Now(), q.sample, b.waiting > 0)
+		q.observe(b.Host.Now(), &b.window, b.waiting > 0)
 	}
 }
 
@@ -201,7 +203,7 @@ func (p *backlogQueue) startNext(now env.Instant, window int) bool {
 		switch w := p.waiting[0]; {
 		case !w.hasServer():
 			w.rejectNotLeader()
-		case p.backlog.shed(now, w.request):
+		case p.backlog.shed(now, w.request, p.backlog.window.Latency()):
 		case p.tryStart(w.request, window):
 			p.removeFirst()
 			w.start()
@@ -224,6 +226,7 @@ func (p *backlogQueue) removeFirst() {
 // with all the others. It returns when turn has work to do.
 func (b *backlog) endTurn(now env.Instant) env.Instant {
 	if q := b.newest; q != nil {
+		q.startTimeout()
 		q.sample = b.window.Sample(now, q.cost, b.started, b.wasIdle)
 		b.wasIdle = false
 		b.newest = nil

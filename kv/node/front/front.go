@@ -112,6 +112,7 @@ func New(cfg Config, deps Deps) *Front {
 	f.retries = &retries{pending: map[uint64]*request{}}
 	f.writes = newBacklog(&f.backend, &f.writeLoad, cfg.Large.Alone)
 	f.txns = newBacklog(&f.backend, &f.writeLoad, cfg.Large.Alone)
+	f.txns.window.Phases = 2
 	// The replicas bound the number of their reads.
 	f.reads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)
 	f.staleReads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)

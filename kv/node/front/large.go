@@ -100,7 +100,7 @@ func (l *largeWrites) admit(now env.Instant) {
 	for _, q := range l.waiting {
 		if q.replica.Raft().Role() != raft.Leader {
 			q.rejectNotLeader()
-		} else if !l.shed(now, q) {
+		} else if !l.shed(now, q, l.window.Latency()) {
 			if l.admittedBytes > 0 && l.admittedBytes+q.size > allowed {
 				l.cfg.Requests.Observer.Reached(limit.LargeAdmittedBytes)
 				break
@@ -156,7 +156,7 @@ func (l *largeWrites) finished(q *request, executed bool) {
 	q.admittedBy = nil
 	now := l.Host.Now()
 	if q.sample.Valid() && executed {
-		l.window.Observe(now, q.sample, len(l.waiting) > 0)
+		q.observe(now, &l.window, len(l.waiting) > 0)
 	}
 	if l.admittedBytes == 0 {
 		l.pauseEnd = now.Add(min(time.Duration(l.cfg.Large.Pause)*now.Sub(l.batchStart), maxPause))

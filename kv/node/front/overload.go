@@ -90,19 +90,28 @@ func (q *request) startTimeout() {
 	q.deadline = q.arrived.Add(timeout)
 }
 
+// observe passes a sample that has been executed to its window.
+func (q *request) observe(now env.Instant, w *flow.Window, backlogged bool) {
+	if q.req.TimeoutMs != 0 {
+		w.ObserveDeadline(now, q.arrived, q.deadline)
+	}
+	w.Observe(now, q.sample, backlogged)
+}
+
 // queueGuard rejects the requests of one queue that are no longer worth starting (NODE-36).
 type queueGuard struct {
 	shedder flow.Shedder
 	load    *load
 }
 
-// shed rejects a request that has waited too long, and reports whether it has.
-func (g *queueGuard) shed(now env.Instant, q *request) bool {
+// shed rejects a request that has waited too long, and reports whether it has. latency is as for
+// flow.Shedder.Sheds.
+func (g *queueGuard) shed(now env.Instant, q *request, latency time.Duration) bool {
 	wait := now.Sub(q.arrived)
 	if wait >= overloadedWait {
 		g.load.noteOverload(now, wait)
 	}
-	if !g.shedder.Sheds(now, q.arrived, q.deadline) {
+	if !g.shedder.Sheds(now, q.arrived, q.deadline, latency) {
 		return false
 	}
 	g.load.shed++

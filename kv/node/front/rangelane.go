@@ -68,7 +68,7 @@ func (l *rangeLane) startJob(now env.Instant) {
 		r := l.waiting[0]
 		l.waiting[0] = queuedRead{}
 		l.waiting = l.waiting[1:]
-		if l.shed(now, r.request) {
+		if l.shed(now, r.request, 0) {
 			r.release()
 		} else {
 			job.reads = append(job.reads, r)
