@@ -47,7 +47,7 @@ type peer struct {
 
 func (m *Monitor) probeFor(d time.Duration) { m.probeUntil = max(m.probeUntil, m.now.Add(d)) }
 
-// SuspectLinks makes the node measure its links, because a leader has seen a slow round trip.
+// SuspectLinks makes the node measure its links, because a replica has seen a slow round trip.
 func (m *Monitor) SuspectLinks() { m.probeFor(freshFor) }
 
 // Congested records that the node is limited by its own traffic. That delays its probes, but

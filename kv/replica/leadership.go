@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -27,6 +28,20 @@ func (ms *Membership) offerLeadership(now env.Instant, config *confchange.Config
 	if best := ms.successor(config, better); best != 0 {
 		ms.offerAt = now.Add(offerTimeouts * ms.electionTimeout)
 		_ = ms.raft.Transfer(time.Duration(now), best) // if it is rejected, it is retried at offerAt
+	}
+}
+
+// timeVotes makes the node measure its links if votes take long. A node with slow links may lose
+// every election, and would otherwise be offered the leadership again and again (HEALTH-3).
+func (ms *Membership) timeVotes(now env.Instant) {
+	if ms.votesDue != 0 && now >= ms.votesDue {
+		ms.health.SuspectLinks()
+	}
+	switch {
+	case ms.raft.Role() != raft.Candidate:
+		ms.votesDue = 0
+	case ms.votesDue == 0:
+		ms.votesDue = now.Add(health.SlowRoundTrip)
 	}
 }
 

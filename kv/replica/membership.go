@@ -20,6 +20,8 @@ type Membership struct {
 	checkAt env.Instant
 	// offerAt is the earliest time at which the leadership is offered to a preferred voter again.
 	offerAt env.Instant
+	// votesDue is when the votes for this candidate count as slow, or 0 if it is no candidate.
+	votesDue env.Instant
 }
 
 // ChangeKind is the type of a Change.
@@ -271,6 +273,7 @@ func (ms *Membership) TransferLeadership(now env.Instant, node env.NodeID) error
 // turn does what a leader does without being asked: it promotes a learner that has caught up and is
 // meant to be a voter, or transfers the leadership to a better voter.
 func (ms *Membership) turn(now env.Instant) {
+	ms.timeVotes(now)
 	if ms.raft.Role() != raft.Leader || now < ms.checkAt {
 		return
 	}
