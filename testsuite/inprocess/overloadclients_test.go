@@ -2,7 +2,6 @@ package inprocess
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +18,7 @@ import (
 
 // loadedFrontEnd is a client that writes, and holds a lease on the same connection.
 type loadedFrontEnd struct {
-	put func(ctx context.Context, key []byte) error
+	put func(ctx context.Context, key, value []byte) error
 	// checkLease returns an error if the lease has been lost.
 	checkLease func() error
 }
@@ -28,8 +27,6 @@ type loadedFrontEnd struct {
 type frontEndDialer func(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error)
 
 var loadedFrontEnds = map[string]frontEndDialer{"Go": loadedGoClient, "Store": loadedStore, "Redis": loadedRedis, "etcd": loadedEtcd}
-
-var loadValue = bytes.Repeat([]byte{'v'}, 8<<10)
 
 const loadedLeaseTTL = 5 * time.Second
 
@@ -54,8 +51,8 @@ func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd
 	context.AfterFunc(ctx, func() { _ = c.Close() })
 	lock, err := c.Lock(ctx, "load", client.LockOptions{TTL: loadedLeaseTTL})
 	return &loadedFrontEnd{
-		put: func(ctx context.Context, key []byte) error {
-			_, err := c.Put(ctx, key, loadValue)
+		put: func(ctx context.Context, key, value []byte) error {
+			_, err := c.Put(ctx, key, value)
 			return err
 		},
 		checkLease: lock.Err,
@@ -74,8 +71,8 @@ func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, e
 		return nil, err
 	}
 	return &loadedFrontEnd{
-		put: func(ctx context.Context, key []byte) error {
-			_, err := store.Put(ctx, &storepb.PutRequest{Key: key, Value: loadValue})
+		put: func(ctx context.Context, key, value []byte) error {
+			_, err := store.Put(ctx, &storepb.PutRequest{Key: key, Value: value})
 			return err
 		},
 		checkLease: keepRenewing(ctx, func() error {
@@ -98,8 +95,8 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 		return nil, err
 	}
 	return &loadedFrontEnd{
-		put: func(ctx context.Context, key []byte) error {
-			return c.Call(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: key, Value: loadValue}, &etcdpb.PutResponse{})
+		put: func(ctx context.Context, key, value []byte) error {
+			return c.Call(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: key, Value: value}, &etcdpb.PutResponse{})
 		},
 		checkLease: keepRenewing(ctx, func() error {
 			resp := &etcdpb.LeaseResponse{}
@@ -115,7 +112,7 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 // loadedRedis has a pool of connections with one command each, and no lease.
 func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
 	idle := make(chan net.Conn, 1<<14)
-	put := func(ctx context.Context, key []byte) (err error) {
+	put := func(ctx context.Context, key, value []byte) (err error) {
 		var conn net.Conn
 		select {
 		case conn = <-idle:
@@ -129,7 +126,7 @@ func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, 
 		deadline, _ := ctx.Deadline()
 		_ = conn.SetDeadline(deadline)
 		// If the write fails, so does the read.
-		fmt.Fprintf(conn, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(loadValue), loadValue)
+		fmt.Fprintf(conn, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
 		reply, err := bufio.NewReader(conn).ReadString('\n')
 		if err != nil {
 			return errors.Join(err, conn.Close())

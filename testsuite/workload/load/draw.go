@@ -95,7 +95,8 @@ func (t *Trial) drawDisturbance(p *plan.Plan, s *rand.Rand) {
 		t.Length = plan.Pick(s, 5*time.Second, 7500*ms) * time.Duration(100-t.Percent) / 100
 		t.Timeout = plan.Pick(s, t.Timeout, 5*time.Second, 2*t.drainTime(t.Length))
 	case overload:
-		t.Length = 8 * time.Second
+		// Estimates that drift under load need the longer time to do harm.
+		t.Length = plan.Pick(s, 8*time.Second, 8*time.Second, 8*time.Second, 24*time.Second)
 		if t.Released {
 			t.Timeout = 3 * time.Second // the nodes do not know it, so it must exceed their own bounds
 		}
@@ -116,6 +117,10 @@ func (t *Trial) drawFault(p *plan.Plan, s *rand.Rand) {
 		t.Percent = 10
 		// Windows of a few writes per round trip would allow less than that load.
 		p.Limits = p.Limits.Without(limit.LargeAdmittedBytes, limits.ClientLargeBytes)
+		if t.Calls == transactions && p.Sharded() {
+			// With this timeout, a participant is as late as one with a very large part in production.
+			p.Limits = plan.Pick(s, nil, limits.Set{limit.TxnTimeout: 500})
+		}
 		return
 	case t.Disturbance == slowDisk || t.Disturbance == slowLinks:
 		t.Delay = plan.Pick(s, 300*ms, 800*ms)
