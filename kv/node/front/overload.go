@@ -92,7 +92,8 @@ func (q *request) startTimeout() {
 
 // observe passes a sample that has been executed to its window.
 func (q *request) observe(now env.Instant, w *flow.Window, backlogged bool) {
-	if q.req.TimeoutMs != 0 {
+	// The default timeout is only a guess, which must not throttle a node that is merely slow.
+	if q.req.TimeoutMs != 0 || backlogged {
 		w.ObserveDeadline(now, q.arrived, q.deadline)
 	}
 	w.Observe(now, q.sample, backlogged)
