@@ -128,5 +128,10 @@ func (m *Monitor) MuchFaster(id env.NodeID) bool {
 // MuchSlower reports whether a peer is known to be much slower than this node, or stalled.
 func (m *Monitor) MuchSlower(id env.NodeID) bool {
 	p := m.peer(id)
-	return p != nil && p.delay >= max(SlowWrite/2, slowerBy*m.delay())
+	own := m.delay()
+	if !m.slow || m.now.Sub(m.congestedAt) < peakFor {
+		// A burst on this node does not make the peer any faster, and a transfer to it would fail.
+		own = min(m.writeLatency, SlowWrite) + m.roundTrip
+	}
+	return p != nil && p.delay >= max(SlowWrite/2, slowerBy*own)
 }
