@@ -135,6 +135,26 @@ func TestReplicaWithHangingDiskDoesNotCampaign(t *testing.T) {
 	require.Equal(t, PreCandidate, s.Role())
 }
 
+// Claim: a write that waits behind another slow one ends no leadership, but prevents a campaign.
+func TestOnlyALeaderAllowsForTwoSlowWrites(t *testing.T) {
+	s := newSolo(t, 3, nil, 1, 1)
+	s.lead()
+	s.mustPropose(1)
+	s.out()
+	s.SetWriteLatency((diskStallTimeouts - 1) * testElection)
+	for until := s.now + (diskStallTimeouts+2)*testElection; s.now < until; {
+		s.tick()
+		for _, m := range of(s.out().Messages, MsgHeartbeat) {
+			s.get(Message{Type: MsgHeartbeatResp, From: m.To, Term: s.Term(), LogIndex: 1, Round: m.Round})
+		}
+	}
+	require.Equal(t, Leader, s.Role())
+
+	s.get(Message{Type: MsgHeartbeat, From: 2, Term: s.Term() + 1, Round: 1})
+	s.tick()
+	require.Equal(t, Follower, s.Role())
+}
+
 // Claim: an unfit replica does not lead, unless it is the only one. Method: a leader and a
 // follower.
 func TestUnfitReplicaDoesNotLead(t *testing.T) {

@@ -11,5 +11,5 @@ specification:
 edits:
   - package: kv/node/front
     func: queueGuard.shed
-    old: '!g.shedder.Sheds(now, q.arrived, q.deadline)'
+    old: '!g.shedder.Sheds(now, q.arrived, q.deadline, latency)'
     new: 'true'

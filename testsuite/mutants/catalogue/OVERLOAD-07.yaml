@@ -2,9 +2,12 @@ id: OVERLOAD-07
 title: a client resends every request whose response is late
 origin: own
 source: "package core, CORE-42"
-directed:
-  package: ./kv/client/core
-  run: TestResendsAreBudgetedUntilThereIsAnotherLeader
+oracles: [liveness/load]
+load: true
+sharded: true
+seeds: 200
+specification:
+  class: not-safety
 edits:
   - package: kv/client/core
     func: Core.timedOut

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/node/front
     func: rangeLane.startJob
-    old: 'l.shed(now, r.request)'
+    old: 'l.shed(now, r.request, 0)'
     new: 'false'

@@ -2,9 +2,12 @@ id: OVERLOAD-13
 title: resent reads are not marked, so a busy node executes each copy
 origin: own
 source: "package core, CORE-43"
-directed:
-  package: ./kv/client/core
-  run: TestReadWaitsForItsQueuedCopyUntilThatIsShed
+oracles: [liveness/load]
+load: true
+sharded: true
+seeds: 200
+specification:
+  class: not-safety
 edits:
   - package: kv/client/core
     func: Core.send

@@ -3,8 +3,8 @@ title: a client fills a slow connection with writes
 origin: own
 source: "package core, CORE-43"
 directed:
-  package: ./kv/client/core
-  run: TestEachGroupHasItsOwnWriteLimit
+  package: ./testsuite/inprocess
+  run: TestLoadTrials/overload
 edits:
   - package: kv/client/core
     func: writeWindow.hasRoom

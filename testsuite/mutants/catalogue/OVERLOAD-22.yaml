@@ -1,0 +1,12 @@
+id: OVERLOAD-22
+title: requests are started although they take longer than the time that they have left
+origin: own
+source: "package flow, FLOW-2"
+directed:
+  package: ./kv/flow
+  run: TestSlowRequestsAreShedEarlier
+edits:
+  - package: kv/flow
+    func: Shedder.Sheds
+    old: 'timeout-2*latency'
+    new: 'timeout'

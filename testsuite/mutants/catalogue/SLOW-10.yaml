@@ -1,0 +1,12 @@
+id: SLOW-10
+title: a leader steps down after two slow writes in a row
+origin: own
+source: "package raft, RAFT-22"
+directed:
+  package: ./raft
+  run: TestOnlyALeaderAllowsForTwoSlowWrites
+edits:
+  - package: raft
+    func: Raft.persistTimeout
+    old: 'max(limit, 2*r.writeLatency)'
+    new: 'limit'
