@@ -416,6 +416,8 @@ func (m *Manager) turnRunning(now env.Instant) {
 // the leader of the coordinator partition (TPC-7).
 func (m *Manager) receiveQuery(msg *message) {
 	out := &m.outbox
+	// An abort is never resent, so it must not depend on a relay that has died since the last vote.
+	out.noteRoute(msg)
 	abort := message{kind: msgAbort, group: msg.participant, id: msg.id}
 	if c := m.running[msg.id]; c != nil && c.term == out.node.Leads(msg.id.Coordinator) {
 		// The transaction is still running here. Only an attempt that is known to be over is

@@ -61,7 +61,7 @@
 //	TPC-9 A transaction that has run into a key lock or a reservation reserves its keys before its
 //	      next attempt, and a range delete before every attempt. No step of an attempt waits for a
 //	      reservation.
-//	TPC-10 A slow partition gets no copy of a request that is merely waiting there, and gets more
+//	TPC-10 A slow partition gets few copies of the requests that are waiting there, and gets more
 //	      time once it has voted after a timeout.
 //	TPC-11 Two leaders without a link between them commit through a replica that reaches both.
 package txn

@@ -56,12 +56,13 @@ func (o *outbox) respond(request *message, response message) {
 	}
 }
 
-// noteRoute learns the way to a participant from the copy of its vote that has arrived first.
-func (o *outbox) noteRoute(vote *message) {
-	if vote.hops == 0 {
-		delete(o.relays, vote.participant)
+// noteRoute learns the way to a participant from its query, or from the copy of its vote that has
+// arrived first.
+func (o *outbox) noteRoute(msg *message) {
+	if msg.hops == 0 {
+		delete(o.relays, msg.participant)
 	} else {
-		o.relays[vote.participant] = vote.lastHop
+		o.relays[msg.participant] = msg.lastHop
 	}
 }
 

@@ -134,3 +134,46 @@ func TestTransactionOutlastsTheTimeoutOfASlowParticipant(t *testing.T) {
 		}
 	}
 }
+
+// Goal: TPC-11, all transactions are resolved although one link is cut, and although the relays
+// that the nodes have learned stop working. Method: at healing, the cut moves to another link.
+func TestTransactionsGoAroundACutLink(t *testing.T) {
+	for seed := range uint64(30) {
+		w := newWorld(t, seed)
+		w.cut = func(a, b int) bool {
+			if w.healed {
+				return min(a, b) == 0 && max(a, b) == 2
+			}
+			return min(a, b) == 0 && max(a, b) == 1
+		}
+		w.run()
+	}
+}
+
+// Goal: TPC-7, a relay that has died keeps no key locked. Method: the coordinator learns a relay,
+// and abandons its next transaction after the relay has died.
+func TestAbortDoesNotDependOnADeadRelay(t *testing.T) {
+	w := newWorld(t, 1)
+	w.healed = true
+	stepUntil := func(done func() bool) {
+		for steps := 0; !done(); steps++ {
+			require.Less(t, steps, 100_000)
+			w.step()
+		}
+	}
+	coordinator, participant := w.partitions[0], w.partitions[1]
+	coordinator.leader = 0
+	participant.leader = 1
+	w.cut = func(a, b int) bool { return min(a, b) == 0 && max(a, b) == 1 }
+	w.clients = []*client{{w: w, over: []int{0, 1}, seq: 1}}
+	stepUntil(w.atRest)
+
+	w.clients = []*client{{w: w, over: []int{0, 1}, seq: 2}}
+	stepUntil(func() bool { return participant.machine.Txns().Prepared > 0 })
+	w.clients = nil
+	w.todo = nil // the vote is lost
+	w.cut = func(a, b int) bool { return a == 2 || b == 2 }
+	w.elect(coordinator)
+	coordinator.leader = 0
+	stepUntil(w.atRest)
+}

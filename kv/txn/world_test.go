@@ -40,6 +40,8 @@ type world struct {
 	heavy bool
 	// slowClients repeat a request so late that its participants have asked for the decision.
 	slowClients bool
+	// cut, if set, reports whether the link between two nodes loses all messages, even after healing.
+	cut func(a, b int) bool
 	// checker checks each step against the specification.
 	checker *commitcheck.Checker
 }
@@ -219,6 +221,9 @@ func (n *node) Send(g raft.GroupID, try int, payload []byte) {
 }
 
 func (n *node) Answer(to env.NodeID, payload []byte) {
+	if n.cut != nil && n.cut(n.id, int(to)-1) {
+		return
+	}
 	n.inFlight = append(n.inFlight, packet{env.NodeID(n.id + 1), int(to) - 1, payload})
 }
 
