@@ -226,7 +226,9 @@ func (p *backlogQueue) removeFirst() {
 // with all the others. It returns when turn has work to do.
 func (b *backlog) endTurn(now env.Instant) env.Instant {
 	if q := b.newest; q != nil {
-		q.startTimeout()
+		if q.startedBy != nil { // a request that has its response belongs to the shell again
+			q.startTimeout()
+		}
 		q.sample = b.window.Sample(now, q.cost, b.started, b.wasIdle)
 		b.wasIdle = false
 		b.newest = nil
