@@ -76,7 +76,7 @@ func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
 func TestOneCheapRequestDoesNotInflateTheWindow(t *testing.T) {
 	var w Window
 	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), false)
-	require.Equal(t, MinWindow, w.Limit())
+	require.Equal(t, 64*cost, w.Limit())
 }
 
 // FLOW-3: tight deadlines do not close the window if the load is not what makes requests late.

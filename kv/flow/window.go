@@ -22,7 +22,7 @@ const (
 
 	// maxGrowth bounds the limit by the cost that a sample has seen in flight. The latency of a few
 	// cheap requests says little about a burst of expensive ones.
-	maxGrowth = 16
+	maxGrowth = 64
 
 	// keepLimitFor is how long the limit outlasts a lighter load, whose samples underestimate it.
 	keepLimitFor = time.Second
@@ -108,13 +108,13 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	}
 	// Requests complete in batches. The latency of one that arrived just before the end of a long
 	// batch would overstate the rate.
-	estimate := Scale(s.inFlight, now.Sub(s.busySince), w.target())
-	estimate = min(estimate, max(maxGrowth*s.inFlight, MinWindow))
+	target := w.target()
+	estimate := min(Scale(s.inFlight, now.Sub(s.busySince), target), maxGrowth*s.inFlight)
 	if !backlogged && (s.alone || !w.late) {
 		estimate = max(estimate, MinWindow)
 	}
 	w.busySince = now
-	saturated := w.latency > w.target()*2/3 && !s.alone
+	saturated := w.latency > target*2/3 && !s.alone
 	if saturated || estimate > w.limit || !w.probing && now.Sub(w.limitAt) > keepLimitFor {
 		w.limit = max(estimate, 1)
 		w.limitAt = now

@@ -273,8 +273,11 @@ func (ms *Membership) TransferLeadership(now env.Instant, node env.NodeID) error
 // turn does what a leader does without being asked: it promotes a learner that has caught up and is
 // meant to be a voter, or transfers the leadership to a better voter.
 func (ms *Membership) turn(now env.Instant) {
-	ms.timeVotes(now)
-	if ms.raft.Role() != raft.Leader || now < ms.checkAt {
+	role := ms.raft.Role()
+	if role == raft.Candidate || ms.votesDue != 0 {
+		ms.timeVotes(now)
+	}
+	if role != raft.Leader || now < ms.checkAt {
 		return
 	}
 	ms.checkAt = now.Add(ms.electionTimeout / 2)

@@ -160,7 +160,9 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 // returns env.Never, because the next deadline depends on what the groups do in this turn.
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 	f.reservations.Turn(now)
-	f.large.admit(now)
+	if len(f.large.waiting) > 0 {
+		f.large.admit(now)
+	}
 	if f.waiting() > 0 {
 		for _, b := range f.backlogs() {
 			b.turn(now)

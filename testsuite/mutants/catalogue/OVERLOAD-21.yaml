@@ -11,5 +11,5 @@ specification:
 edits:
   - package: kv/flow
     func: Window.Observe
-    old: 'max(maxGrowth*s.inFlight, MinWindow)'
+    old: 'maxGrowth*s.inFlight'
     new: 'maxWindow'
