@@ -46,7 +46,7 @@ func (r *run) underLoad(ctx context.Context, load *recovery.Generator, work func
 	load.Start(ctx)
 	faultsEnded := work()
 	r.journal.enter("healing")
-	r.journal.log(fmt.Sprintf("the load goes on; the server has %v to recover", r.Load.Within))
+	r.journal.log(fmt.Sprintf("the load continues; the server has %v to recover", r.Load.Within))
 	history := load.Finish(faultsEnded)
 	judged, _ := recovery.Judge(history)
 	r.recovered = &judged

@@ -136,7 +136,7 @@ func (d *driver) startSteadyLoad() {
 		return
 	}
 	d.perCall = (steadyAt - measureAt) / time.Duration(completed)
-	// The load goes on until the judged calls have ended, so that they never get an idle cluster.
+	// The load continues until the judged calls have ended, so that they never get an idle cluster.
 	// A transfer needs it too, or its target would have nothing to catch up on.
 	d.every(d.perCall*100/time.Duration(d.Percent), d.endAt(), func() {
 		if d.allSlow() || !d.judgedCallsEnded() {

@@ -15,7 +15,7 @@ import (
 // Oracles returns no names, because the violations are those of liveness.
 func (definition) Oracles() []string { return nil }
 
-// violate records the first violation of each aspect. The trial goes on, so that one symptom does
+// violate records the first violation of each aspect. The trial continues, so that one symptom does
 // not hide the others.
 func (d *driver) violate(aspect, format string, args ...any) {
 	if d.violated[aspect] {
