@@ -123,7 +123,7 @@ func (s *Server) registerNode() {
 		Name: "holdfast_engine_write_stalls_total", Help: "Times that the storage engine has stopped all writes because flushes or compactions were behind.",
 	}, func() float64 { return float64(s.engine.(*storage.Pebble).WriteStalls()) })
 	s.registry.MustRegister(
-		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, problemCollector{s},
+		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, &problemCollector{server: s},
 		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},
 	)
 }

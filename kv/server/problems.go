@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -75,25 +76,34 @@ var (
 )
 
 // problemCollector reports the node's problems and their symptoms.
-type problemCollector struct{ server *Server }
+type problemCollector struct {
+	server *Server
+	// counters are the last ones that the node has reported.
+	counters atomic.Pointer[node.Counters]
+}
 
 // Describe implements prometheus.Collector.
-func (c problemCollector) Describe(ch chan<- *prometheus.Desc) {
+func (c *problemCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{problemDesc, shedDesc, retriesDesc, electionsDesc} {
 		ch <- d
 	}
 }
 
-// Collect implements prometheus.Collector. It reports nothing if the node does not respond in time.
-func (c problemCollector) Collect(ch chan<- prometheus.Metric) {
+// Collect implements prometheus.Collector. If the node does not respond in time, its problems are
+// unknown, and the counters keep their values.
+func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	var problems []*kvpb.NodeProblem
-	var counters node.Counters
 	err := c.server.loop.Call(ctx, func() {
 		problems = c.server.node.Problems()
-		counters = c.server.node.Counters()
+		c.counters.Store(new(c.server.node.Counters()))
 	})
+	if counters := c.counters.Load(); counters != nil {
+		ch <- prometheus.MustNewConstMetric(shedDesc, prometheus.CounterValue, float64(counters.Shed))
+		ch <- prometheus.MustNewConstMetric(retriesDesc, prometheus.CounterValue, float64(counters.Retries))
+		ch <- prometheus.MustNewConstMetric(electionsDesc, prometheus.CounterValue, float64(counters.Elections))
+	}
 	if err != nil {
 		return
 	}
@@ -104,7 +114,4 @@ func (c problemCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(problemDesc, prometheus.GaugeValue, value, kind.State, kind.Cause)
 	}
-	ch <- prometheus.MustNewConstMetric(shedDesc, prometheus.CounterValue, float64(counters.Shed))
-	ch <- prometheus.MustNewConstMetric(retriesDesc, prometheus.CounterValue, float64(counters.Retries))
-	ch <- prometheus.MustNewConstMetric(electionsDesc, prometheus.CounterValue, float64(counters.Elections))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/output"
@@ -59,4 +60,19 @@ func TestStalledNodeSaysSoUntilItRecovers(t *testing.T) {
 	resume()
 	c.awaitReady(1)
 	require.Contains(t, log.String(), "this node is no longer stalled")
+}
+
+// Goal: counters do not vanish from the metrics while the event loop does not respond.
+func TestCountersOutlastTheEventLoop(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, func(*Config) {})
+	collector := &problemCollector{server: c.servers[1]}
+	collect := func() int {
+		metrics := make(chan prometheus.Metric, 100)
+		collector.Collect(metrics)
+		return len(metrics)
+	}
+	require.Eventually(t, func() bool { return collect() == len(health.Kinds)+3 }, hang, time.Millisecond)
+	c.stop(1)
+	require.Equal(t, 3, collect())
 }
