@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
@@ -35,13 +36,13 @@ func newWatches(r *Run) driver {
 }
 
 // add adds a watch of spec.Keys or, if there are none, of the keys with a prefix. A watch that
-// starts with the state is also followed with WatchMap.
+// starts with the state is also followed with WatchMap, unless the nodes may lack room for both.
 func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
 	w := &watcher{Watch: spec, name: name, prefix: prefix, random: d.stream(name, 0)}
 	w.actor = d.anyActor(w.random)
 	w.record = d.ledger.NewWatch(name, w.covers)
 	d.watchers = append(d.watchers, w)
-	if spec.State {
+	if _, scarce := d.plan.Limits[limit.Watches]; spec.State && !scarce {
 		d.mirrors = append(d.mirrors, &mirror{watcher: w})
 	}
 }
