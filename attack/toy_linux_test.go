@@ -116,8 +116,12 @@ func (s *toy) rewrite() (err error) {
 	if err == nil && temporary != s.name {
 		err = os.Rename(temporary, s.name)
 	}
-	if err != nil || s.bug == "never-syncs-the-directory" {
+	if err != nil {
 		return err
+	}
+	if s.bug == "never-syncs-the-directory" {
+		// On ext4 this saves the rename too. A read may come before the sync of the next insert.
+		return s.file.Sync()
 	}
 	dir, err := os.Open(".")
 	if err != nil {
