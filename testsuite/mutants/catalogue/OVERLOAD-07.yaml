@@ -6,8 +6,6 @@ oracles: [liveness/load]
 load: true
 sharded: true
 seeds: 200
-specification:
-  class: not-safety
 edits:
   - package: kv/client/core
     func: Core.timedOut

@@ -6,8 +6,6 @@ oracles: [liveness/load]
 load: true
 sharded: true
 seeds: 600
-specification:
-  class: not-safety
 edits:
   - package: kv/health
     func: Monitor.SuspectLinks

@@ -5,6 +5,8 @@ source: "package raft, RAFT-22"
 directed:
   package: ./raft
   run: TestOnlyALeaderAllowsForTwoSlowWrites
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.persistTimeout
