@@ -56,13 +56,20 @@ func (c *Core) releaseWrite(o *op) {
 	}
 }
 
-// observe adapts the limit of a write's group to its latency.
-func (w *writeWindow) observe(o *op, latency time.Duration) {
+// observe adapts the limit of a write's group to its latency. shedding says whether calls have
+// recently expired.
+func (w *writeWindow) observe(o *op, latency time.Duration, shedding bool) {
 	// A window that was hardly used says little about the capacity.
-	if max(o.windowUsed, w.used) >= minWriteBytes/2 && o.windowUsed > 0 && o.smallBytes > 0 {
-		target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
-		o.group.writeLimit = max(flow.Scale(o.windowUsed, latency, target), 1)
+	if max(o.windowUsed, w.used) < minWriteBytes/2 || o.windowUsed == 0 || o.smallBytes == 0 {
+		return
 	}
+	target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
+	limit := flow.Scale(o.windowUsed, latency, target)
+	if shedding {
+		// A write also seems fast if those ahead of it were shed, so the limit must grow in steps.
+		limit = min(limit, max(o.group.writeLimit, minWriteBytes)+o.smallBytes/4)
+	}
+	o.group.writeLimit = max(limit, 1)
 }
 
 // noteExpiry handles an operation that is given up, if its time is over. It may have been canceled,

@@ -33,8 +33,17 @@ func TestEachGroupHasItsOwnWriteLimit(t *testing.T) {
 	quick := &op{group: &group{}, smallBytes: 60 << 10, deadline: 2 * second}
 	w.charge(slow)
 	w.charge(quick)
-	w.observe(slow, time.Second)
-	w.observe(quick, time.Millisecond)
+	w.observe(slow, time.Second, false)
+	w.observe(quick, time.Millisecond, false)
 	require.False(t, w.hasRoom(slow.group, 2))
 	require.True(t, w.hasRoom(quick.group, 2))
+}
+
+// CORE-43: under a lasting overload, one quick response does not open the window.
+func TestWriteLimitGrowsInStepsWhileCallsAreShed(t *testing.T) {
+	var w writeWindow
+	o := &op{group: &group{writeLimit: 100 << 10}, smallBytes: 16 << 10, deadline: 2 * second}
+	w.charge(o)
+	w.observe(o, time.Millisecond, true)
+	require.Equal(t, 104<<10, o.group.writeLimit)
 }
