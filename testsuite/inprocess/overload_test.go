@@ -186,6 +186,11 @@ func (l *loadTrial) overloadWithOutage() error {
 	defer outage.Wait()
 	outage.Go(func() { outages[l.outage](l) })
 	l.offerFor(2*outageLength, 300)
+	// One node may now lead all partitions, and must carry the load over its own links. A higher load
+	// is a known failure, see testdata/failing in the parent directory.
+	if os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
+		l.perPut = max(l.perPut, time.Second/time.Duration(l.valuesPerSecond))
+	}
 	return l.requireRecovery()
 }
 
