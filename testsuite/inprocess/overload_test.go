@@ -26,6 +26,8 @@ var disturbances = map[string]func(*loadTrial) error{
 	"burst": (*loadTrial).burst, "overload": (*loadTrial).overload, "outage": (*loadTrial).overloadWithOutage,
 }
 
+const knownFailure = "TestLoadTrials/outage-Go-1"
+
 // Goal: the guarantees under overload hold through each front end. Method: each disturbance through
 // each front end, on random clusters with slow links.
 func TestLoadTrials(t *testing.T) {
@@ -37,6 +39,9 @@ func TestLoadTrials(t *testing.T) {
 		for _, disturbance := range slices.Sorted(maps.Keys(disturbances)) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
 				t.Run(fmt.Sprintf("%s-%s-%d", disturbance, front, seed), func(t *testing.T) {
+					if t.Name() == knownFailure && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
+						t.Skip("a known failure, see testsuite/testdata/failing")
+					}
 					l := drawLoadTrial(seed, disturbance, front)
 					t.Logf("%+v", l.loadSettings)
 					requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
@@ -186,11 +191,6 @@ func (l *loadTrial) overloadWithOutage() error {
 	defer outage.Wait()
 	outage.Go(func() { outages[l.outage](l) })
 	l.offerFor(2*outageLength, 300)
-	// One node may now lead all partitions, and must carry the load over its own links. A higher load
-	// is a known failure, see testdata/failing in the parent directory.
-	if os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-		l.perPut = max(l.perPut, time.Second/time.Duration(l.valuesPerSecond))
-	}
 	return l.requireRecovery()
 }
 
