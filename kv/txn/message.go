@@ -20,7 +20,7 @@ const (
 	// since the first copy of the request was sent.
 	msgPrepare messageKind = 1
 	// msgVote responds to msgPrepare. The body is the result of the command, and index is the log
-	// index of the prepared part. decision is that of the request, or 0 from older versions.
+	// index of the prepared part. decision echoes the request, or is 0 from older versions.
 	msgVote messageKind = 2
 	// msgCommit asks a participant to commit the part that it prepared at index. decision is the
 	// log index of the decision that lists this part.
