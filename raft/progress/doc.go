@@ -20,4 +20,6 @@
 //	PROG-5 While paused, waiting for a fetch, or in Snapshot nothing is sent.
 //	PROG-6 After AwaitRoom the follower is not ready until there is that much room, so an entry
 //	       that does not fit is not fetched again and again.
+//	PROG-7 A large probe is repeated without its entries. Heartbeats overtake appends, so on a slow
+//	       link the copies would otherwise pile up faster than they are delivered.
 package progress

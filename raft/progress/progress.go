@@ -26,6 +26,10 @@ var legal = [numStates][numStates]bool{
 	Snapshot:  {Probe: true, Replicate: true},
 }
 
+// smallProbeBytes is the size up to which a probe is repeated with its entries, which saves a round
+// trip if it was really lost.
+const smallProbeBytes = 4 << 10
+
 // Limits bounds what is in flight to one follower; both are at least 1.
 type Limits struct {
 	MaxAppends int
@@ -41,6 +45,8 @@ type Progress struct {
 	next   uint64
 	// paused: nothing is sent until Resume, or a response in Probe.
 	paused bool
+	// largeProbe is set while a probe of more than smallProbeBytes has no response.
+	largeProbe bool
 	// fetchLo is the first index of the outstanding fetch, 0 if there is none.
 	fetchLo uint64
 	// needed is the room in bytes that the next append is known to need, or 0.
@@ -68,6 +74,10 @@ func (p *Progress) Next() uint64 { return p.next }
 
 // Paused reports whether sending waits for a response or Resume.
 func (p *Progress) Paused() bool { return p.paused }
+
+// OmitEntries reports whether the next append must be empty, because its entries may still be on
+// their way (PROG-7).
+func (p *Progress) OmitEntries() bool { return p.largeProbe }
 
 // Fetching returns the first index of the outstanding fetch, 0 if there is none.
 func (p *Progress) Fetching() uint64 { return p.fetchLo }
@@ -107,6 +117,7 @@ func (p *Progress) Sent(last uint64, bytes int) {
 	}
 	if p.state == Probe {
 		p.paused = true
+		p.largeProbe = p.largeProbe || bytes > smallProbeBytes
 		return
 	}
 	if last+1 == p.next || p.flight.count == p.limits.MaxAppends {
@@ -146,6 +157,7 @@ func (p *Progress) Refuse(prev, hint uint64) bool {
 	}
 	p.next = max(p.match+1, min(prev, hint+1))
 	p.paused = false
+	p.largeProbe = false
 	return true
 }
 
@@ -203,6 +215,7 @@ func (p *Progress) transition(to State) {
 	}
 	p.state = to
 	p.paused, p.needed = false, 0
+	p.largeProbe = false
 	p.flight.reset()
 	if to == Replicate {
 		p.next = p.match + 1

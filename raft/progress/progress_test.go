@@ -230,3 +230,24 @@ func TestCheckFindsEachViolation(t *testing.T) {
 		require.ErrorContains(t, broken.Check(), name)
 	}
 }
+
+// PROG-7.
+func TestLargeProbesAreRepeatedWithoutEntries(t *testing.T) {
+	p := New(10, limits)
+	p.Sent(10, smallProbeBytes)
+	p.Resume()
+	require.False(t, p.OmitEntries(), "a small probe")
+
+	p.Sent(20, smallProbeBytes+1)
+	p.Resume()
+	require.True(t, p.OmitEntries())
+	p.Sent(9, 0)
+	p.Resume()
+	require.True(t, p.OmitEntries(), "the entries still have no response")
+
+	require.True(t, p.Refuse(9, 5))
+	require.False(t, p.OmitEntries(), "the next probe has other entries")
+	p.Sent(20, smallProbeBytes+1)
+	require.True(t, p.Ack(5))
+	require.False(t, p.OmitEntries(), "after the follower has accepted a probe")
+}
