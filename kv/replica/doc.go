@@ -84,4 +84,6 @@
 //	       are. If a run stops early, its reads wait until all entries of the job are applied.
 //	REP-23 A pinned read sees the state at exactly the commit index at which it was requested, or
 //	       reports a later index. It delays no entry.
+//	REP-24 A leadership returns to its preferred voter even if that voter stays a little behind. If
+//	       it stays far behind, the leadership takes a detour through another voter.
 package replica

@@ -22,6 +22,10 @@ type Membership struct {
 	offerAt env.Instant
 	// votesDue is when the votes for this candidate count as slow, or 0 if it is no candidate.
 	votesDue env.Instant
+	// lagging follows a preferred voter that is not up to date.
+	lagging laggingVoter
+	// detourAt is the earliest time at which another voter is asked to bring it up to date.
+	detourAt env.Instant
 }
 
 // ChangeKind is the type of a Change.
