@@ -25,7 +25,7 @@ type server struct {
 func (s *server) saturate(length, fixed, each time.Duration) (rate float64, longest time.Duration) {
 	began, completed := s.now, 0
 	for s.now.Sub(began) < length {
-		n := min(max(s.Limit()/cost, 1), 4096)
+		n := min(max((s.Limit()+cost/2)/cost, 1), 4096)
 		sample := s.Sample(s.now, cost, n*cost, true)
 		latency := fixed + time.Duration(n)*each
 		s.now = s.now.Add(latency)
@@ -88,6 +88,17 @@ func TestLateWindowOpensIfOnlyTheLatencyIsHigh(t *testing.T) {
 		s.saturate(500*ms, 500*ms, 0)
 	}
 	require.GreaterOrEqual(t, s.Limit(), 4096*cost)
+}
+
+// FLOW-1: a window does not wait until the latencies from before a slowdown are forgotten.
+func TestLateWindowReopensSoonAfterASlowdown(t *testing.T) {
+	var s server
+	s.saturate(time.Second, ms, ms)
+	for range 16 {
+		s.ObserveDeadline(s.now, s.now.Add(-2*time.Second), s.now)
+		s.saturate(250*ms, 250*ms, 0)
+	}
+	require.GreaterOrEqual(t, s.Limit(), 100*cost)
 }
 
 // FLOW-2.

@@ -30,8 +30,6 @@ const (
 	probeEvery = 16
 	// lateFor is how long a sample that came close to its deadline keeps the window cautious.
 	lateFor = 10 * time.Second
-	// minPeriod is the length of the periods of a recentMin.
-	minPeriod = 5 * time.Second
 )
 
 // Sample is a request whose latency is being measured. The zero value is none.
@@ -43,6 +41,8 @@ type Sample struct {
 	busySince env.Instant
 	// alone is set if there was no other request.
 	alone bool
+	// minimal is set if the limit had no room for two such requests.
+	minimal bool
 }
 
 // Valid reports whether s comes from Window.Sample.
@@ -63,10 +63,12 @@ type Window struct {
 	busySince env.Instant
 	probing   bool
 	nextProbe env.Instant
-	lowest    recentMin
+	lowest    Floor
 	// late is set if a sample has recently come close to its deadline, which counts until lateUntil.
 	late      bool
 	lateUntil env.Instant
+	// timeout follows the timeouts of the samples in steps, so that no single caller decides it.
+	timeout time.Duration
 }
 
 // Limit returns the cost that may be in flight. One request is always allowed.
@@ -83,13 +85,17 @@ func (w *Window) Sample(now env.Instant, cost, inFlight int, wasIdle bool) Sampl
 	if wasIdle {
 		w.busySince = now
 	}
-	return Sample{started: now, inFlight: inFlight, busySince: w.busySince, alone: inFlight == cost}
+	minimal := cmp.Or(w.limit, MinWindow) < 2*cost
+	return Sample{started: now, inFlight: inFlight, busySince: w.busySince, alone: inFlight == cost, minimal: minimal}
 }
 
 // ObserveDeadline records how a completed sample has met its deadline (FLOW-3). It is called before
 // Observe, if the request has one.
 func (w *Window) ObserveDeadline(now, arrived, deadline env.Instant) {
-	if deadline.Sub(now) < deadline.Sub(arrived)/4 {
+	timeout := deadline.Sub(arrived)
+	last := cmp.Or(w.timeout, timeout)
+	w.timeout = min(max(timeout, last*7/8), last*5/4, lateFor)
+	if deadline.Sub(now) < timeout/4 {
 		w.lateUntil = now.Add(lateFor)
 	}
 }
@@ -97,7 +103,10 @@ func (w *Window) ObserveDeadline(now, arrived, deadline env.Instant) {
 // Observe adapts the limit to a completed sample. backlogged says whether requests are waiting.
 func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 	w.latency = now.Sub(s.started)
-	w.lowest.add(now, w.latency)
+	if s.minimal && backlogged {
+		w.lowest.Raise(w.latency)
+	}
+	w.lowest.Add(now, w.latency)
 	w.late = now < w.lateUntil
 	switch {
 	case s.alone && w.probing, w.latency < w.base:
@@ -114,14 +123,19 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 		estimate = max(estimate, MinWindow)
 	}
 	w.busySince = now
-	saturated := w.latency > target*2/3 && !s.alone
-	if saturated || estimate > w.limit || !w.probing && now.Sub(w.limitAt) > keepLimitFor {
+	queued := w.latency > min(target, 3*w.base) || !w.lowest.Explains(w.latency)
+	saturated := queued && w.latency > target*2/3 && !s.alone
+	outdated := !w.probing && now.Sub(w.limitAt) > max(keepLimitFor, 4*w.base)
+	if saturated || outdated || estimate > w.limit {
 		w.limit = max(estimate, 1)
 		w.limitAt = now
 	}
 
 	// A high latency may come from the load, or from a disk or link that has become slow. Only a
-	// request that runs alone can tell.
+	// request that runs alone can tell. That costs two latencies, which one slow batch is not worth.
+	if !queued {
+		w.nextProbe = max(w.nextProbe, now.Add(4*w.base))
+	}
 	switch {
 	case s.alone || !backlogged:
 		w.probing = false
@@ -134,14 +148,17 @@ func (w *Window) Observe(now env.Instant, s Sample, backlogged bool) {
 // target returns the latency that the window aims at.
 func (w *Window) target() time.Duration {
 	target := w.base + min(minDelay+delayPerBase*w.base, maxDelay*time.Duration(max(w.Phases, 1)))
+	// If a single sync takes about maxDelay, that margin would not let the window grow.
+	target = max(target, min(w.lowest.MinTarget(), 3*w.base))
 	if !w.late {
 		return target
 	}
 	// Windows that share a disk or a link each take the queue of the others for base latency, and so
-	// raise each other's targets. The lowest latency is slower to follow them. A request may wait for
-	// one batch before its own, so the window needs more than twice that latency to grow.
-	lowest := w.lowest.value()
-	return min(target, max(lowest*5/2, lowest+minDelay))
+	// raise each other's targets. The lowest latency is slower to follow them.
+	cautious := min(w.lowest.MinTarget(), w.timeout*3/4)
+	// Timeouts that no window could meet must not close it.
+	lowest := w.lowest.Value()
+	return min(target, max(cautious, min(lowest, w.base)*5/3, lowest+minDelay))
 }
 
 // Latency returns the latency of the last sample.
@@ -155,7 +172,7 @@ func (w *Window) Patience() time.Duration { return 2 * max(w.target(), w.latency
 // for its result, or a machine that has become slow would keep a tiny window until the next probe.
 func (w *Window) EndProbe() {
 	if w.probing {
-		w.base = max(w.base, w.lowest.value())
+		w.base = max(w.base, w.lowest.Value())
 	}
 	w.probing = false
 }
@@ -164,20 +181,3 @@ func (w *Window) EndProbe() {
 func Scale(inFlight int, latency, target time.Duration) int {
 	return int(min(int64(inFlight)*target.Microseconds()/max(latency.Microseconds(), 1), maxWindow))
 }
-
-// recentMin is the minimum of the values in the current and the previous period.
-type recentMin struct {
-	current, previous time.Duration
-	periodEnd         env.Instant
-}
-
-func (m *recentMin) add(now env.Instant, value time.Duration) {
-	if now >= m.periodEnd {
-		m.previous = cmp.Or(m.current, value)
-		m.current = value
-		m.periodEnd = now.Add(minPeriod)
-	}
-	m.current = min(m.current, value)
-}
-
-func (m *recentMin) value() time.Duration { return min(m.current, m.previous) }

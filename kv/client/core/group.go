@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 )
 
 // group is the client's view of one Raft group: its leader, its session, and the operations that
@@ -17,6 +18,8 @@ type group struct {
 	// writeBytes is the group's part of writeWindow.used. writeLimit is its limit, or 0 until that
 	// has been measured.
 	writeBytes, writeLimit int
+	// writeFloor is the latency of the group's writes while few of them are in flight.
+	writeFloor flow.Floor
 	// overdue is set if an attempt has timed out and was not repeated. probeAt is when the next one
 	// may be repeated without a budget.
 	overdue bool

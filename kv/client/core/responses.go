@@ -57,7 +57,7 @@ func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Respons
 	}
 	if resp.Code == kvpb.Code_OK || resp.Code == kvpb.Code_CONDITION_FAILED {
 		c.resends.earn(o, current)
-		c.writes.observe(o, now.Sub(a.sent), c.shedder.Shedding(now))
+		c.writes.observe(now, o, now.Sub(a.sent), c.shedder.Shedding(now))
 	}
 	switch {
 	case o.listCall != nil && o.listCall.answers(resp.Code):

@@ -19,8 +19,9 @@ const (
 )
 
 // writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
-// what completes within a third of their timeout (CORE-43). More would wait in the buffers of a
-// connection, where nothing can overtake them, and where nobody notices that they have expired.
+// what completes within a third of their timeout, or three quarters on slow machines (CORE-43).
+// More would wait in the buffers of a connection, where nothing can overtake them, and where nobody
+// notices that they have expired.
 //
 // Each group has a limit of its own, because the quick responses of a nearby leader say nothing
 // about the connection to another one.
@@ -58,18 +59,49 @@ func (c *Core) releaseWrite(o *op) {
 
 // observe adapts the limit of a write's group to its latency. shedding says whether calls have
 // recently expired.
-func (w *writeWindow) observe(o *op, latency time.Duration, shedding bool) {
-	// A window that was hardly used says little about the capacity.
-	if max(o.windowUsed, w.used) < minWriteBytes/2 || o.windowUsed == 0 || o.smallBytes == 0 {
+func (w *writeWindow) observe(now env.Instant, o *op, latency time.Duration, shedding bool) {
+	if o.windowUsed == 0 || o.smallBytes == 0 {
 		return
 	}
-	target := min(o.giveUpAt().Sub(o.submitted)/3, maxWriteLatency)
-	limit := flow.Scale(o.windowUsed, latency, target)
+	floor := &o.group.writeFloor
+	if o.windowMinimal() {
+		floor.Raise(latency)
+	}
+	// Writes that have waited behind many others can only lower the floor.
+	if o.windowUsed <= minWriteBytes+o.smallBytes || latency < floor.Value() {
+		floor.Add(now, latency)
+	}
+	// A window that was hardly used says little about the capacity.
+	if max(o.windowUsed, w.used) < minWriteBytes/2 {
+		return
+	}
+	limit := flow.Scale(o.windowUsed, latency, o.targetLatency())
+	if o.unqueued(latency) {
+		limit = max(limit, o.group.writeLimit)
+	}
 	if shedding {
 		// A write also seems fast if those ahead of it were shed, so the limit must grow in steps.
 		limit = min(limit, max(o.group.writeLimit, minWriteBytes)+o.smallBytes/4)
 	}
 	o.group.writeLimit = max(limit, 1)
+}
+
+// targetLatency returns the latency of a write that the window aims at.
+func (o *op) targetLatency() time.Duration {
+	timeout := o.giveUpAt().Sub(o.submitted)
+	target := min(timeout/3, maxWriteLatency)
+	// On slow machines, even a write that waits for no other can take longer than that.
+	return max(target, min(o.group.writeFloor.MinTarget(), timeout*3/4))
+}
+
+// unqueued reports whether the latency of a write is no sign of a queue.
+func (o *op) unqueued(latency time.Duration) bool {
+	return o.group.writeFloor.Explains(latency) && latency < o.targetLatency()
+}
+
+// windowMinimal reports whether a write was sent through a window that cannot shrink any further.
+func (o *op) windowMinimal() bool {
+	return o.group.writeLimit > 0 && o.group.writeLimit <= minWriteBytes && o.windowUsed <= minWriteBytes+o.smallBytes
 }
 
 // noteExpiry handles an operation that is given up, if its time is over. It may have been canceled,
@@ -85,9 +117,21 @@ func (c *Core) noteExpiry(now env.Instant, o *op) {
 		return
 	}
 	c.shedder.Expired(now, o.deadline.Sub(o.submitted))
-	if half := o.windowUsed / 2; half > 0 {
-		o.group.writeLimit = min(cmp.Or(o.group.writeLimit, half), half)
+	half := o.windowUsed / 2
+	if half == 0 {
+		return
 	}
+	if o.cur.id != 0 {
+		inFlight := now.Sub(o.cur.sent)
+		if o.windowMinimal() {
+			// If all writes are sent too late, this is the only way to learn how long they take.
+			o.group.writeFloor.Raise(inFlight)
+		}
+		if o.unqueued(inFlight) {
+			return // a smaller window would not have saved this write
+		}
+	}
+	o.group.writeLimit = min(cmp.Or(o.group.writeLimit, half), half)
 }
 
 // mayWrite reports whether another write of the group can get a sequence number.
@@ -107,10 +151,19 @@ func (o *op) throttled() bool {
 	return o.state == queued
 }
 
+// expectedLatency returns how long a write will take once it is sent, or 0 if that is unknown. On
+// average, it waits for half of the batch before its own.
+func (o *op) expectedLatency() time.Duration {
+	if o.group == nil || o.smallBytes == 0 {
+		return 0
+	}
+	return o.group.writeFloor.Value() * 3 / 2
+}
+
 // shed ends a throttled operation that is no longer worth sending (FLOW-2), and reports whether it
 // has.
 func (c *Core) shed(now env.Instant, o *op) bool {
-	if !o.throttled() || o.deadline == 0 || !c.shedder.Sheds(now, o.submitted, o.deadline, 0) {
+	if !o.throttled() || o.deadline == 0 || !c.shedder.Sheds(now, o.submitted, o.deadline, o.expectedLatency()) {
 		return false
 	}
 	if now < o.deadline {

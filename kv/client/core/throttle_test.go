@@ -33,8 +33,9 @@ func TestEachGroupHasItsOwnWriteLimit(t *testing.T) {
 	quick := &op{group: &group{}, smallBytes: 60 << 10, deadline: 2 * second}
 	w.charge(slow)
 	w.charge(quick)
-	w.observe(slow, time.Second, false)
-	w.observe(quick, time.Millisecond, false)
+	w.observe(0, slow, 100*time.Millisecond, false)
+	w.observe(0, slow, time.Second, false)
+	w.observe(0, quick, time.Millisecond, false)
 	require.False(t, w.hasRoom(slow.group, 2))
 	require.True(t, w.hasRoom(quick.group, 2))
 }
@@ -44,6 +45,18 @@ func TestWriteLimitGrowsInStepsWhileCallsAreShed(t *testing.T) {
 	var w writeWindow
 	o := &op{group: &group{writeLimit: 100 << 10}, smallBytes: 16 << 10, deadline: 2 * second}
 	w.charge(o)
-	w.observe(o, time.Millisecond, true)
+	w.observe(0, o, time.Millisecond, true)
 	require.Equal(t, 104<<10, o.group.writeLimit)
+}
+
+// CORE-43: a latency that even a single write has is no reason to keep the window closed.
+func TestWriteLimitGrowsOnSlowMachines(t *testing.T) {
+	var w writeWindow
+	o := &op{group: &group{}, smallBytes: 16 << 10, deadline: 2 * second}
+	w.charge(o)
+	w.observe(0, o, time.Millisecond, false)
+	for range 3 {
+		w.observe(0, o, time.Second, false)
+	}
+	require.Equal(t, 24<<10, o.group.writeLimit)
 }

@@ -154,5 +154,5 @@ func TestUnshardedCoreDoesWhatItAlwaysDid(t *testing.T) {
 			p.take()
 		}
 	}
-	require.Equal(t, "208caa30c2b83c52", fmt.Sprintf("%x", digest.Sum64()))
+	require.Equal(t, "11de4ec7b9f5688e", fmt.Sprintf("%x", digest.Sum64()))
 }
