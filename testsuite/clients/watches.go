@@ -35,6 +35,17 @@ func newWatches(r *Run) driver {
 	return d
 }
 
+// hasRoomForMaps reports whether a node that leads all partitions could serve each watch of the
+// plan twice, and still have half of its room for the other workloads.
+func (d *watchDriver) hasRoomForMaps() bool {
+	room, limited := d.plan.Limits[limit.Watches]
+	needed := 2 * len(watches.Workload.Of(d.plan))
+	if d.plan.Sharded() {
+		needed *= d.plan.Sharding.Partitions
+	}
+	return !limited || needed <= room/2
+}
+
 // add adds a watch of spec.Keys or, if there are none, of the keys with a prefix. A watch that
 // starts with the state is also followed with WatchMap, unless the nodes may lack room for both.
 func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
@@ -42,7 +53,7 @@ func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
 	w.actor = d.anyActor(w.random)
 	w.record = d.ledger.NewWatch(name, w.covers)
 	d.watchers = append(d.watchers, w)
-	if _, scarce := d.plan.Limits[limit.Watches]; spec.State && !scarce {
+	if spec.State && d.hasRoomForMaps() {
 		d.mirrors = append(d.mirrors, &mirror{watcher: w})
 	}
 }
