@@ -9,7 +9,9 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,31 +19,27 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // disturbances are what a load trial does to a cluster. Each returns what has gone wrong.
 var disturbances = map[string]func(*loadTrial) error{
-	"burst": (*loadTrial).burst, "overload": (*loadTrial).overload, "outage": (*loadTrial).overloadWithOutage,
+	"burst":       (*loadTrial).burst,
+	"overload":    (*loadTrial).overload,
+	"outage":      (*loadTrial).overloadWithOutage,
+	"maintenance": (*loadTrial).overloadWithMaintenance,
+	"slow":        (*loadTrial).slowDisks,
 }
-
-const knownFailure = "TestLoadTrials/outage-Go-1"
 
 // Goal: the guarantees under overload hold through each front end. Method: each disturbance through
 // each front end, on random clusters with slow links.
 func TestLoadTrials(t *testing.T) {
-	seeds := uint64(1)
-	if os.Getenv("HOLDFAST_LONG") != "" {
-		seeds = 20
-	}
-	for seed := uint64(1); seed <= seeds; seed++ {
+	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		for _, disturbance := range slices.Sorted(maps.Keys(disturbances)) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
 				t.Run(fmt.Sprintf("%s-%s-%d", disturbance, front, seed), func(t *testing.T) {
-					if t.Name() == knownFailure && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-						t.Skip("a known failure, see testsuite/testdata/failing")
-					}
 					l := drawLoadTrial(seed, disturbance, front)
 					t.Logf("%+v", l.loadSettings)
 					requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
@@ -51,14 +49,31 @@ func TestLoadTrials(t *testing.T) {
 	}
 }
 
+// Goal: writes do not wait for the engine's manifest (STO-6), which is the same for all front ends.
+func TestLoadTrialsWithHangingManifests(t *testing.T) {
+	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
+		l := drawLoadTrial(seed, "manifest", "Go")
+		l.disturb = (*loadTrial).hangManifests
+		t.Logf("%+v", l.loadSettings)
+		requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
+	}
+}
+
+func loadTrialSeeds() uint64 {
+	if os.Getenv("HOLDFAST_LONG") != "" {
+		return 20
+	}
+	return 1
+}
+
 // loadSettings are the random choices of a trial.
 type loadSettings struct {
 	nodes, partitions int
 	// Each connection between two nodes carries valuesPerSecond values of valueBytes.
 	valueBytes, valuesPerSecond int
 	timeoutSeconds              int
-	// outage is a key of outages.
-	outage string
+	// outage is a key of outages, and task one of maintenanceTasks.
+	outage, task string
 }
 
 // loadTrial offers puts through one node.
@@ -84,6 +99,15 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 		timeoutSeconds:  plan.Pick(s, 2, 2, 3),
 		outage:          plan.Pick(s, slices.Sorted(maps.Keys(outages))...),
 	}
+	if disturbance == "maintenance" {
+		// The front ends take turns, so that each seed has all tasks.
+		tasks := slices.Sorted(maps.Keys(maintenanceTasks))
+		turn := slices.Index(slices.Sorted(maps.Keys(loadedFrontEnds)), front)
+		l.task = tasks[(int(seed)+turn)%len(tasks)]
+	}
+	if l.task == "join" {
+		l.partitions = 4 // enough for the new node to get some
+	}
 	if disturbance == "burst" {
 		l.timeoutSeconds *= 3
 	}
@@ -95,6 +119,9 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 func (l *loadTrial) plan() *plan.Plan {
 	p := smallPlan()
 	p.Nodes = l.nodes
+	if l.task == "join" {
+		p.Spares = 1
+	}
 	p.Settings.CompactBytes = 64 << 20
 	p.Settings.SegmentBytes = 1 << 20
 	p.Sharding = &plan.Sharding{
@@ -136,7 +163,7 @@ func (l *loadTrial) execute() (err error) {
 }
 
 func (l *loadTrial) limitBandwidth() {
-	isNode := func(ip netip.Addr) bool { return ip.As4()[2] == firstNodeSubnet }
+	isNode := func(ip netip.Addr) bool { return ip.As4()[2] < clientSubnet }
 	l.run.Net.SetLinks(func(route memnet.Route) memnet.Link {
 		link := calmLink
 		if isNode(route.From) && isNode(route.To) {
@@ -162,6 +189,46 @@ func (l *loadTrial) overload() error {
 	overloaded := l.offerFor(6*time.Second, 300)
 	l.offerFor(l.timeout, 300)
 	return errors.Join(l.requireRecovery(), overloaded.require("at three times the capacity", 70/3), l.requireIsolation(terms))
+}
+
+// slowDisks makes each sync take a quarter of the timeout. A write waits for two of them.
+func (l *loadTrial) slowDisks() error {
+	for _, n := range l.run.Cluster.Nodes {
+		defer n.brakes.release(n.brakes.apply(env.LaneWAL, min(l.timeout/4, 500*time.Millisecond)))
+	}
+	l.offerFor(15*time.Second, 30) // until the windows have adapted
+	return l.offerFor(5*time.Second, 30).require("on slow disks", 90)
+}
+
+// hangManifests blocks the syncs of all manifests for as long as the memtables have room, and takes
+// a backup meanwhile.
+func (l *loadTrial) hangManifests() error {
+	var hanging atomic.Int32
+	repaired := make(chan struct{})
+	defer close(repaired)
+	for _, n := range l.run.Cluster.Nodes {
+		defer n.Disk.AddHook(func(op memfs.Op, name string) error {
+			if op == memfs.OpSync && strings.Contains(name, "MANIFEST") {
+				hanging.Add(1)
+				<-repaired
+			}
+			return nil
+		})()
+	}
+	const mebibyte = 1 << 20
+	interval := 2 * l.perPut
+	for written := 0; hanging.Load() < 2; written += l.valueBytes {
+		if written > 32*mebibyte {
+			return errors.New("the engines do not flush")
+		}
+		l.offer(1, interval)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
+	defer cancel()
+	if err := l.backUp(ctx); err != nil {
+		return err
+	}
+	return l.offer(3*mebibyte/l.valueBytes, interval).require("while the manifests hang", 100)
 }
 
 const outageLength = 1500 * time.Millisecond

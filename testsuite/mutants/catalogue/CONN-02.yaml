@@ -4,7 +4,7 @@ origin: own
 source: "INTAKE-6"
 directed:
   package: ./kv/grpcio/intake
-  run: TestCanceledResponsesCountUntilTheClientReads
+  run: TestUnsentBytesUnderRandomCalls
 edits:
   - package: kv/grpcio/intake
     func: conn.discard

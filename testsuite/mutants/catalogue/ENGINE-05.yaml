@@ -3,8 +3,8 @@ title: writes wait for the sync of the manifest to learn the depth of level 0
 origin: own
 source: "Holdfast c365d486; STO-6"
 directed:
-  package: ./kv/storage
-  run: TestOnlyFullMemTablesWaitForTheManifest
+  package: ./testsuite/inprocess
+  run: TestLoadTrialsWithHangingManifests
 edits:
   - package: kv/storage
     func: OpenPebble

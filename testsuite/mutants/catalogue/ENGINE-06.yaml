@@ -3,8 +3,8 @@ title: closing a snapshot waits for the sync of the manifest
 origin: own
 source: "Holdfast c365d486; STO-6"
 directed:
-  package: ./kv/storage
-  run: TestOnlyFullMemTablesWaitForTheManifest
+  package: ./testsuite/inprocess
+  run: TestLoadTrialsWithHangingManifests
 edits:
   - package: kv/storage
     func: pebbleSnapshot.Close

@@ -2,9 +2,9 @@ id: OVERLOAD-22
 title: requests are started although they take longer than the time that they have left
 origin: own
 source: "package flow, FLOW-2"
-directed:
-  package: ./kv/flow
-  run: TestSlowRequestsAreShedEarlier
+oracles: [liveness/load]
+load: true
+seeds: 70
 edits:
   - package: kv/flow
     func: Shedder.Sheds

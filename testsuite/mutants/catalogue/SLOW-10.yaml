@@ -2,9 +2,9 @@ id: SLOW-10
 title: a leader steps down after two slow writes in a row
 origin: own
 source: "package raft, RAFT-22"
-directed:
-  package: ./raft
-  run: TestOnlyALeaderAllowsForTwoSlowWrites
+oracles: [liveness/load]
+load: true
+seeds: 70
 specification:
   class: not-safety
 edits:

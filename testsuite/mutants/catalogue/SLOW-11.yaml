@@ -11,3 +11,7 @@ edits:
     func: Window.target
     old: 'w.base + min(minDelay+delayPerBase*w.base, maxDelay*time.Duration(max(w.Phases, 1)))'
     new: 'minDelay'
+  - package: kv/flow
+    func: Window.target
+    old: '3*w.base'
+    new: '0'

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 // disturb begins the trial's disturbance.
@@ -17,14 +18,19 @@ func (d *driver) disturb() {
 		}
 	case d.Disturbance == overload:
 		d.every(d.perCall*100/time.Duration(100*overloadFactor-d.Percent), disturbAt+d.Length, d.offer)
+		if d.Delay > 0 {
+			d.impairAll()
+		}
+	case d.Disturbance == outage:
+		victim := d.chooseVictim()
+		victim.Crash(netsim.ProcessKill)
+		d.at(disturbAt+d.Length, func() { workload.MustStart(victim) })
 	case d.Disturbance == stall:
 		for m := range d.run.Cluster.Running {
 			m.Process.StallLane(env.LaneWAL, d.Length)
 		}
 	case d.allSlow():
-		for m := range d.run.Cluster.Running {
-			d.impair(m.Process)
-		}
+		d.impairAll()
 		d.at(disturbAt+d.Length, func() { d.chooseVictim().Crash(netsim.ProcessKill) })
 	default:
 		d.impair(d.chooseVictim())
@@ -44,11 +50,17 @@ func (d *driver) chooseVictim() *netsim.Process {
 	return d.run.Cluster.Process(d.victim)
 }
 
+func (d *driver) impairAll() {
+	for m := range d.run.Cluster.Running {
+		d.impair(m.Process)
+	}
+}
+
 // impair gives a node the trial's fault until the plan heals. Healing itself ends cuts and pauses.
 func (d *driver) impair(p *netsim.Process) {
 	healAt := d.run.Plan.HealAt
 	switch d.Disturbance {
-	case slowDisk, allDisksSlow:
+	case slowDisk, allDisksSlow, overload:
 		p.SlowLane(env.LaneWAL, 1, d.Delay)
 		d.at(healAt, func() { p.SlowLane(env.LaneWAL, 0, 0) })
 	case hungDisk:

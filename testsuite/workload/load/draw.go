@@ -80,7 +80,7 @@ func (t *Trial) drawCosts(p *plan.Plan, s *rand.Rand) {
 }
 
 func (t *Trial) drawDisturbance(p *plan.Plan, s *rand.Rand) {
-	t.Disturbance = plan.Pick(s, burst, burst, burst, overload, overload, stall, allDisksSlow, allLinksSlow,
+	t.Disturbance = plan.Pick(s, burst, burst, burst, overload, overload, stall, outage, allDisksSlow, allLinksSlow,
 		plan.Pick(s, slowDisk, hungDisk), plan.Pick(s, lastingFaults...))
 	t.Percent = plan.Pick(s, 20, 60, 60)
 	t.Timeout = plan.Pick(s, time.Second, 2*time.Second)
@@ -88,7 +88,7 @@ func (t *Trial) drawDisturbance(p *plan.Plan, s *rand.Rand) {
 		t.drawFault(p, s)
 		return
 	}
-	t.Released = s.IntN(3) == 0
+	t.Released = s.IntN(3) == 0 && t.Disturbance != outage
 	switch t.Disturbance {
 	case burst:
 		// The ideal time to drain the burst is the same at each level of load.
@@ -99,7 +99,16 @@ func (t *Trial) drawDisturbance(p *plan.Plan, s *rand.Rand) {
 		t.Length = plan.Pick(s, 8*time.Second, 8*time.Second, 8*time.Second, 24*time.Second)
 		if t.Released {
 			t.Timeout = 3 * time.Second // the nodes do not know it, so it must exceed their own bounds
+		} else if t.singleEntry() && p.Costs.LinkBytesPerSecond > 0 && s.IntN(2) == 0 {
+			// The latency takes much of the timeout, but leaves the capacity of the links as it is.
+			t.Delay = t.Timeout / plan.Pick[time.Duration](s, 5, 8)
+			t.Length = t.adaptTime() + 12*time.Second
 		}
+	case outage:
+		t.Group = s.IntN(8)
+		t.Length = plan.Pick(s, 2*time.Second, 5*time.Second)
+		// A full append of the larger size occupies a slow link for many heartbeat intervals.
+		p.Settings.MaxAppendBytes = plan.Pick(s, p.Settings.MaxAppendBytes, 64<<10)
 	case stall:
 		t.Length = plan.Pick(s, 1500*ms, 1500*ms, 3*time.Second)
 	}
@@ -112,9 +121,20 @@ func (t *Trial) drawFault(p *plan.Plan, s *rand.Rand) {
 	switch {
 	case t.allSlow():
 		t.Delay = plan.Pick(s, 120*ms, 200*ms, 350*ms, 500*ms)
+		if t.Disturbance == allDisksSlow && s.IntN(5) == 0 {
+			t.Delay = 1200 * ms // two such syncs take longer than one that counts as a stall
+		}
 		t.Length = plan.Pick(s, 0, 8*time.Second)
 		t.Timeout = 2*time.Second + 16*t.Delay
 		t.Percent = 10
+		if t.singleEntry() && s.IntN(2) == 0 && t.Delay <= maxPromisedDelay {
+			// A write waits for the sync in progress, and then for its own. It has twice that time.
+			t.Timeout = max(4*t.Delay, time.Second)
+			t.Percent = 30
+			if p.Costs.DiskBytesPerSecond > 0 {
+				t.Timeout = t.Timeout * 100 / time.Duration(100-t.Percent) // the load makes each sync longer
+			}
+		}
 		// Windows of a few writes per round trip would allow less than that load.
 		p.Limits = p.Limits.Without(limit.LargeAdmittedBytes, limits.ClientLargeBytes)
 		if t.Calls == transactions && p.Sharded() {

@@ -64,6 +64,10 @@ func (d *driver) startOracles() {
 	if d.Disturbance == hungDisk {
 		d.at(d.recoveredAt()-hangNoticedWithin, d.expectResignation)
 	}
+	// Leaders that have inherited the victim's share of a high load have next to no capacity left.
+	if d.Disturbance == outage && (d.Percent < 50 || !d.run.Plan.Sharded() || d.Calls == keyspacePuts) {
+		d.at(d.recoveredAt(), d.expectCatchUp)
+	}
 	d.at(d.judgeAt(), d.judge)
 }
 
@@ -77,7 +81,9 @@ func (d *driver) judge() {
 		d.require("majority/latency", d.judgedCalls(), 90, 3*d.baselineLatency()+100*ms)
 	case d.allSlow():
 		d.require("slow/service", d.judgedCalls(), 90, d.Timeout)
-		d.requireTransfer(transferTries)
+		if d.Delay <= maxPromisedDelay { // a node that is close to a stall accepts no leadership
+			d.requireTransfer(transferTries)
+		}
 	default:
 		d.require("recovery", d.judgedCalls(), 90, d.Timeout)
 	}
@@ -125,8 +131,13 @@ func (d *driver) checkGoodput() {
 	if d.Released {
 		percent = 50 // a node cannot tell a retry that is about to expire from a new call
 	}
-	possible := int((d.Length - d.Timeout) / d.perCall)
-	completed := d.completedIn(disturbAt+d.Timeout, d.now())
+	warmUp := d.Timeout
+	if d.Delay > 0 {
+		warmUp = d.adaptTime()
+		percent = 50 // the capacity was measured while the disks were fast
+	}
+	possible := int((d.Length - warmUp) / d.perCall)
+	completed := d.completedIn(disturbAt+warmUp, d.now())
 	if completed < possible*percent/100 {
 		d.violate("goodput", "at %d times its capacity, the cluster has completed %d calls in the time for %d", overloadFactor, completed, possible)
 	}
@@ -166,6 +177,24 @@ func (d *driver) expectResignation() {
 			}
 		}
 	})
+}
+
+// expectCatchUp requires that the victim is less than a second behind its leaders.
+func (d *driver) expectCatchUp() {
+	for _, group := range d.run.Cluster.Groups() {
+		replica := d.run.Cluster.Member(d.victim).Replica(group)
+		leader := d.run.Cluster.LeaderOf(group)
+		if replica == nil || leader == 0 {
+			continue
+		}
+		commit := d.run.Cluster.Member(leader).Replica(group).Raft().Commit()
+		d.run.World.After(time.Second, func() {
+			d.count("restarted replicas checked", 1)
+			if own := replica.Raft().Commit(); own < commit {
+				d.violate("recovery/catch-up", "node %d still lacks %d entries of group %d", d.victim, commit-own, group)
+			}
+		})
+	}
 }
 
 // requireTransfer asks for a leadership transfer until one has succeeded.

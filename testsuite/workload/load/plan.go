@@ -22,10 +22,11 @@ type Trial struct {
 	Timeout time.Duration `json:"timeout"`
 
 	Disturbance string `json:"disturbance"`
-	// Length is the work in a burst, or the duration of an overload or a stall. If all machines
-	// are slow, it is the time until a leader is killed.
+	// Length is the work in a burst, or the duration of an overload, a stall or an outage. If all
+	// machines are slow, it is the time until a leader is killed.
 	Length time.Duration `json:"length,omitempty"`
-	// Delay is what a slow disk adds to a sync, or a slow link to a round trip.
+	// Delay is what a slow disk adds to a sync, or a slow link to a round trip. An overload with a
+	// delay makes all disks slow.
 	Delay time.Duration `json:"delay,omitempty"`
 	// Group selects the group whose leader is the victim, modulo the number of groups. Follower
 	// selects the node after that leader instead.
@@ -51,6 +52,8 @@ const (
 	overload = "overload"
 	// stall stops the disks of all nodes for a while.
 	stall = "stall"
+	// outage kills the victim, which restarts later and has to catch up under the load.
+	outage = "outage"
 
 	// These faults of the victim last until the end of the trial.
 	slowDisk  = "slow-disk"
@@ -72,6 +75,9 @@ var (
 	callKinds     = []string{puts, putsAndGets, gets, largePuts, transactions, lists, keyspacePuts, keyspaceRanges}
 	lastingFaults = []string{slowDisk, slowLinks, hungDisk, hungApply, paused, deaf, mute, cutLink}
 )
+
+// singleEntry reports whether each call is one small log entry.
+func (t *Trial) singleEntry() bool { return t.Calls == puts || t.Calls == keyspacePuts }
 
 func (t *Trial) loadAlone() bool { return t.Disturbance == burst || t.Disturbance == overload }
 
@@ -99,6 +105,9 @@ func (t *Trial) drainTime(backlog time.Duration) time.Duration {
 	return backlog * 100 / time.Duration(100-t.Percent)
 }
 
+// adaptTime returns how long a cluster may take to adapt when all its machines become slow.
+func (t *Trial) adaptTime() time.Duration { return 5*time.Second + 20*t.Delay }
+
 // fits reports whether the trial has a burst for which the deadlines leave ample time, in whatever
 // order the calls are served.
 func (t *Trial) fits() bool {
@@ -113,11 +122,11 @@ func (t *Trial) recoveredAt() time.Duration {
 	case t.Disturbance == overload:
 		// An ideal store has accepted no more than it can finish within the deadlines.
 		return disturbAt + t.Length + 3*t.drainTime(t.Timeout)
-	case t.Disturbance == stall:
-		// A long stall ends leaderships, so there is a second for elections.
+	case t.Disturbance == stall || t.Disturbance == outage:
+		// Both can end leaderships, so there is a second for elections.
 		return disturbAt + t.Length + time.Second + 3*t.drainTime(t.Length*time.Duration(t.Percent)/100)
 	case t.allSlow():
-		return disturbAt + t.Length + 5*time.Second + 20*t.Delay
+		return disturbAt + t.Length + t.adaptTime()
 	case t.Disturbance == slowDisk:
 		// It takes longer to tell a slow disk from a busy one than to notice a hang.
 		return disturbAt + 20*time.Second
@@ -127,6 +136,10 @@ func (t *Trial) recoveredAt() time.Duration {
 
 // judgeAt returns a time at which all judged calls have ended.
 func (t *Trial) judgeAt() time.Duration { return t.recoveredAt() + judgedFor + t.Timeout }
+
+// maxPromisedDelay is the slowness up to which all guarantees hold. Beyond it, a trial requires only
+// that patient callers are served.
+const maxPromisedDelay = 500 * ms
 
 // transferTries is how often a slow cluster is asked to transfer a leadership.
 const transferTries = 3
@@ -158,7 +171,7 @@ func (definition) Ensure(p *plan.Plan) { *p = *Draw(p.Seed, p.Sharded()) }
 
 func (w definition) Validate(p *plan.Plan) error {
 	for i, t := range w.Of(p) {
-		hasVictim := t.lasting() || t.allSlow()
+		hasVictim := t.lasting() || t.allSlow() || t.Disturbance == outage
 		switch {
 		case !slices.Contains(callKinds, t.Calls):
 			return w.Errorf(i, "calls is %q, but must be one of %v", t.Calls, callKinds)

@@ -1,0 +1,143 @@
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+)
+
+// maintenanceTasks are what an operator may have to do while a cluster is overloaded.
+var maintenanceTasks = map[string]func(*loadTrial, context.Context) error{
+	"backup":          (*loadTrial).backUp,
+	"join":            (*loadTrial).join,
+	"restore":         (*loadTrial).restore,
+	"rolling restart": (*loadTrial).restartAll,
+}
+
+// overloadWithMaintenance requires that a task finishes although the overload lasts.
+func (l *loadTrial) overloadWithMaintenance() error {
+	l.offerFor(l.timeout, 300)
+	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- maintenanceTasks[l.task](l, ctx) }()
+	for second := 0; len(done) == 0; second++ {
+		percent := 300
+		if l.task == "join" && second >= 5 {
+			percent = 60 // a new replica catches up only with the capacity that the clients leave
+		}
+		l.offerFor(time.Second, percent)
+	}
+	if err := <-done; err != nil {
+		return fmt.Errorf("%s: %w", l.task, err)
+	}
+	return l.requireRecovery()
+}
+
+// backUp reads a snapshot of all partitions.
+func (l *loadTrial) backUp(ctx context.Context) error {
+	c, err := client.Dial(ctx, l.run.Operator.Config())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	keys, err := countInSnapshot(ctx, c)
+	if err == nil && keys == 0 {
+		return errors.New("the snapshot is empty")
+	}
+	return err
+}
+
+func countInSnapshot(ctx context.Context, c *client.Client) (keys int, err error) {
+	snapshot, err := c.Snapshot(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer snapshot.Close()
+	for _, err := range snapshot.Scan(ctx, nil, false) {
+		if err != nil {
+			return 0, err
+		}
+		keys++
+	}
+	return keys, nil
+}
+
+// join starts another node, and waits until it votes in all the partitions that it should have.
+func (l *loadTrial) join(ctx context.Context) error {
+	n := l.run.Cluster.Node(l.nodes + 1)
+	if err := n.Start(); err != nil {
+		return err
+	}
+	o := newOperator(l.run)
+	defer o.close()
+	joined := o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+		var votes uint32
+		for _, g := range n.Status().GetGroups() {
+			if g.Group <= uint64(l.partitions) && slices.Contains(g.Voters, uint64(n.Number)) {
+				votes++
+			}
+		}
+		resp, err := c.Placement(ctx, &kvpb.PlacementRequest{})
+		return err == nil && slices.ContainsFunc(resp.Nodes, func(p *kvpb.PlacedNode) bool {
+			return p.Node == uint64(n.Number) && votes >= max(p.Wanted, 1)
+		})
+	})
+	if !joined {
+		return fmt.Errorf("%v has not got its replicas:\n%s", n, describe(l.run.Cluster))
+	}
+	return nil
+}
+
+// restore overloads a second cluster, by restoring more than its links carry during one attempt.
+func (l *loadTrial) restore(ctx context.Context) error {
+	cluster := l.run.NewCluster("restored", l.run.Plan)
+	for _, n := range cluster.Nodes {
+		if err := n.Start(); err != nil {
+			return err
+		}
+		defer n.Stop()
+	}
+	c, err := client.Dial(ctx, cluster.NewClient(secure.Operator, "operator").Config())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	pairs := make([]client.RestoredPair, 15*l.valuesPerSecond)
+	for i := range pairs {
+		pairs[i] = client.RestoredPair{Key: fmt.Append(nil, i), Value: l.value, Version: 1}
+	}
+	restore, err := c.Restore(ctx, 1, 1)
+	if err != nil {
+		return err
+	}
+	if err := restore.Put(ctx, pairs); err != nil {
+		return err
+	}
+	if err := restore.Finish(ctx); err != nil {
+		return err
+	}
+	keys, err := countInSnapshot(ctx, c)
+	if err == nil && keys != len(pairs) {
+		return fmt.Errorf("the cluster has %d of %d keys", keys, len(pairs))
+	}
+	return err
+}
+
+// restartAll restarts one node after the other, as an upgrade does.
+func (l *loadTrial) restartAll(context.Context) error {
+	for _, n := range l.run.Cluster.Nodes {
+		n.Stop()
+		if err := n.Start(); err != nil {
+			return err
+		}
+		time.Sleep(2 * time.Second)
+	}
+	return nil
+}

@@ -1,0 +1,12 @@
+id: OVERLOAD-26
+title: a window aims at a latency beyond the timeouts of its requests
+origin: own
+source: "package flow, FLOW-3"
+oracles: [liveness/load]
+load: true
+seeds: 70
+edits:
+  - package: kv/flow
+    func: Window.target
+    old: 'w.timeout*3/4'
+    new: 'lateFor'
