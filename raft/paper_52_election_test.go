@@ -210,6 +210,24 @@ func TestPaper52_SplitVoteIsRetriedWithANewTimeout(t *testing.T) {
 	require.Equal(t, uint64(2), leaderOf(c, 4).Term())
 }
 
+// Goal: a candidate that cannot win does not take each new term from the one that can. Method: the
+// third voter is down, and the requests of the candidate with the shorter log are lost.
+func TestCandidateYieldsToARivalWithALongerLog(t *testing.T) {
+	c := group(t, 3, plain)
+	reset(t, c, 1, 1, 1)
+	reset(t, c, 2, 1, 1, 1)
+	c.Crash(3)
+	c.Tick(1)
+	c.Drop(rafttest.Selection{From: 1})
+	c.Tick(2)
+	c.Stabilize()
+	require.Equal(t, raft.Candidate, c.Raft(2).Role())
+	require.Less(t, c.Raft(2).Deadline(), c.Raft(1).Deadline())
+	c.Tick(2)
+	c.Stabilize()
+	require.Equal(t, raft.Leader, c.Raft(2).Role())
+}
+
 // Goal: random timeouts resolve elections fast (§5.2). Method: 200 seeds of five servers that start
 // together on a network with 10 ms; count terms until there is a leader.
 func TestPaper52_SplitVotesAreRare(t *testing.T) {
