@@ -3,7 +3,12 @@ package node
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/wal"
 )
+
+// maxIdleIntervals is how much of the log an idle group may pin, in multiples of CompactBytes.
+// Until then it keeps its last entries, which spares a returning follower a snapshot.
+const maxIdleIntervals = 4
 
 // sharedFlush flushes the engine on behalf of all groups in a sharded cluster, so that the log can
 // be compacted. The groups share the engine and the log, and an idle group must not pin old log
@@ -12,6 +17,7 @@ import (
 type sharedFlush struct {
 	host   env.Executor
 	engine env.Engine
+	log    *wal.Log
 	groups *groups
 	// threshold is the number of applied bytes that triggers a flush, or 0 if none does.
 	threshold int
@@ -29,7 +35,7 @@ type flushPoint struct {
 }
 
 func newSharedFlush(cfg *Config, deps *Deps, groups *groups) sharedFlush {
-	f := sharedFlush{host: deps.Host, engine: deps.Engine, groups: groups}
+	f := sharedFlush{host: deps.Host, engine: deps.Engine, log: deps.Log, groups: groups}
 	if cfg.sharded() {
 		f.threshold = cfg.CompactBytes
 	}
@@ -52,7 +58,8 @@ func (f *sharedFlush) start() {
 	}
 	f.running, f.unflushed = true, 0
 	for r := range f.groups.All() {
-		if p, needed := r.Compactor().BeginFlush(); needed {
+		pinsTooMuch := f.log.PinnedBytes(r.Group())/maxIdleIntervals > int64(f.threshold)
+		if p, needed := r.Compactor().BeginFlush(pinsTooMuch); needed {
 			f.points = append(f.points, flushPoint{r, p})
 		}
 	}

@@ -321,23 +321,25 @@ func TestMembersOfAPartitionAreNotChangedByHand(t *testing.T) {
 	require.Contains(t, resp.Message, "cluster drain")
 }
 
-// Goal: idle groups do not keep log segments. Method: write much more than CompactBytes to one of
-// many partitions.
+// Goal: idle groups do not keep log segments, whether or not their entries are few enough for the
+// log to rewrite them. Method: write much more than CompactBytes to one of many partitions.
 func TestIdleGroupsPinNoLogSegments(t *testing.T) {
-	r := shard(t, 8)
-	r.cfg.CompactBytes = 32 << 10
-	require.NoError(t, r.start())
-	r.pass(5 * time.Second)
-	for p := uint64(1); p <= 8; p++ {
-		require.Equal(t, kvpb.Code_OK, r.in(p, putting(r.keyOf(p), "a little")).Code)
+	for _, idleBytes := range []int{8, 200 << 10} {
+		r := shard(t, 8)
+		r.cfg.CompactBytes = 32 << 10
+		require.NoError(t, r.start())
+		r.pass(5 * time.Second)
+		for p := uint64(1); p <= 8; p++ {
+			require.Equal(t, kvpb.Code_OK, r.in(p, putting(r.keyOf(p), string(make([]byte, idleBytes)))).Code)
+		}
+		key := r.keyOf(3)
+		for range 600 {
+			require.Equal(t, kvpb.Code_OK, r.in(3, putting(key, string(make([]byte, 1000)))).Code)
+		}
+		oldest, newest := r.log.Segments()
+		require.Greater(t, newest, uint64(6), "many segments were filled")
+		require.LessOrEqual(t, newest-oldest, uint64(4), "and most are deleted")
 	}
-	key := r.keyOf(3)
-	for range 600 {
-		require.Equal(t, kvpb.Code_OK, r.in(3, putting(key, string(make([]byte, 1000)))).Code)
-	}
-	oldest, newest := r.log.Segments()
-	require.Greater(t, newest, uint64(6), "many segments were filled")
-	require.LessOrEqual(t, newest-oldest, uint64(4), "and most are deleted")
 }
 
 // Goal: VerifyTable finds a damaged table and unknown records, and a node starts nevertheless.

@@ -139,10 +139,11 @@ func (c *Compactor) startFlush() {
 }
 
 // BeginFlush announces that the node is about to flush the engine for all its replicas. If needed
-// is true, EndFlush must follow. It is false if nothing was applied since the last flush, or if a
-// flush is in progress.
-func (c *Compactor) BeginFlush() (p FlushPoint, needed bool) {
-	if c.stopped || c.flushing || c.state.applied <= c.lastFlush().index {
+// is true, EndFlush must follow. It is false if a flush is in progress, or if nothing was applied
+// since the last flush and evenIfIdle is false.
+func (c *Compactor) BeginFlush(evenIfIdle bool) (p FlushPoint, needed bool) {
+	idle := c.state.applied <= c.lastFlush().index
+	if c.stopped || c.flushing || idle && !evenIfIdle {
 		return p, false
 	}
 	return c.begin(), true

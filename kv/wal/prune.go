@@ -10,7 +10,7 @@ import (
 )
 
 // maxCarry limits the entries that one Prune rewrites, in bytes. They must also be less than a
-// quarter of the space that is freed, so that pruning always shrinks the log.
+// quarter of the space that rewriting them frees, so that pruning always shrinks the log.
 const maxCarry = 1 << 20
 
 // holder is a group that needs entries of segments before the newest.
@@ -31,6 +31,18 @@ func (l *Log) Prunable() bool {
 	floor, _ := l.plan()
 	l.settled = floor == l.oldest
 	return !l.settled
+}
+
+// PinnedBytes returns the approximate size of the full segments that cannot be deleted as long as a
+// group needs its oldest entry.
+func (l *Log) PinnedBytes(id raft.GroupID) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g := l.groups[id]
+	if g == nil || g.index.oldest() == 0 {
+		return 0
+	}
+	return int64(l.newest-g.index.oldest()) * l.options.SegmentBytes
 }
 
 // Prune deletes the segments that no group needs. If a group has only a few entries left in old
@@ -84,20 +96,30 @@ func (l *Log) plan() (floor uint64, carry []holder) {
 	slices.SortFunc(holders, func(a, b holder) int {
 		return cmp.Or(cmp.Compare(a.oldest, b.oldest), cmp.Compare(a.group, b.group))
 	})
-	floor, n, size := l.oldest, 0, int64(0)
-	for i := 0; size <= maxCarry; i++ {
-		at := l.newest
-		if i < len(holders) {
-			at = holders[i].oldest
+	// floorWithout returns the floor that can be reached if the first n holders are carried.
+	floorWithout := func(n int) uint64 {
+		if n == len(holders) {
+			return l.newest
 		}
-		freed := min(int64(at-l.oldest), 1<<20) * l.options.SegmentBytes
-		if at > floor && (i == 0 || size <= min(maxCarry, freed/4)) {
-			floor, n = at, i
-		}
-		if i == len(holders) {
+		return holders[n].oldest
+	}
+	floor = floorWithout(0)
+	var n int
+	var size, accepted int64
+	for i, h := range holders {
+		size += l.groups[h.group].index.bytes(maxCarry)
+		if size > maxCarry {
 			break
 		}
-		size += l.groups[holders[i].group].index.bytes(maxCarry)
+		// Segments that go anyway do not count. Otherwise busy groups would be rewritten for next to
+		// nothing after each compaction, which stalls a slow disk.
+		next := floorWithout(i + 1)
+		gained := min(int64(next-floor), 1<<20) * l.options.SegmentBytes
+		if size-accepted <= gained/4 {
+			floor = next
+			n = i + 1
+			accepted = size
+		}
 	}
 	for i := range holders[:n] {
 		holders[i].extents = slices.Clone(l.groups[holders[i].group].index.extents)

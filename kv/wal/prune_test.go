@@ -117,6 +117,17 @@ func TestFewEntriesAreCarriedForward(t *testing.T) {
 	}
 }
 
+// Goal: entries are not rewritten for the sake of segments that can be deleted anyway.
+func TestBusyGroupsAreNotCarried(t *testing.T) {
+	_, l := newLog(t)
+	m := fill(t, l, model{}, 1, 100)
+	mark(t, l, m, 1, m[1].last()-40)
+	needed := l.groups[1].index.oldest()
+	require.NoError(t, l.Prune())
+	oldest, _ := l.Segments()
+	require.Equal(t, needed, oldest)
+}
+
 // Goal: deleting always makes the log shorter: what is carried is a small part of what is freed.
 // Method: many idle groups beside a busy one; prune after every commit; count what is written.
 func TestCarryingCostsLessThanItFrees(t *testing.T) {
