@@ -13,6 +13,8 @@ type offeredLoad struct {
 	front   *loadedFrontEnd
 	value   []byte
 	timeout time.Duration
+	// keys is the number of keys that are written in turn.
+	keys int64
 	// perPut is the inverse of the measured capacity.
 	perPut time.Duration
 	puts   atomic.Int64
@@ -36,7 +38,7 @@ func (l *offeredLoad) measure() {
 func (l *offeredLoad) put(c *loadedCalls) {
 	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
 	defer cancel()
-	if err := l.front.put(ctx, fmt.Appendf(nil, "load/%d", l.puts.Add(1)%16), l.value); err != nil {
+	if err := l.front.put(ctx, fmt.Appendf(nil, "load/%d", l.puts.Add(1)%l.keys), l.value); err != nil {
 		c.failure.Store(&err)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/netip"
 	"os"
 	"slices"
@@ -50,7 +51,7 @@ func TestLoadTrials(t *testing.T) {
 }
 
 // Goal: writes do not wait for the engine's manifest (STO-6), which is the same for all front ends.
-func TestLoadTrialsWithHangingManifests(t *testing.T) {
+func TestHangingManifestsDelayNoWrites(t *testing.T) {
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
@@ -111,6 +112,7 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 	if disturbance == "burst" {
 		l.timeoutSeconds *= 3
 	}
+	l.keys = 16
 	l.value = bytes.Repeat([]byte{'v'}, l.valueBytes)
 	l.timeout = time.Duration(l.timeoutSeconds) * time.Second
 	return l
@@ -216,6 +218,7 @@ func (l *loadTrial) hangManifests() error {
 		})()
 	}
 	const mebibyte = 1 << 20
+	l.keys = math.MaxInt64 // the engine's buffer absorbs writes that replace each other
 	interval := 2 * l.perPut
 	for written := 0; hanging.Load() < 2; written += l.valueBytes {
 		if written > 32*mebibyte {

@@ -4,7 +4,7 @@ origin: own
 source: "Holdfast c365d486; STO-6"
 directed:
   package: ./testsuite/inprocess
-  run: TestLoadTrialsWithHangingManifests
+  run: TestHangingManifestsDelayNoWrites
 edits:
   - package: kv/storage
     func: OpenPebble

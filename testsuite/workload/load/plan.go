@@ -137,8 +137,8 @@ func (t *Trial) recoveredAt() time.Duration {
 // judgeAt returns a time at which all judged calls have ended.
 func (t *Trial) judgeAt() time.Duration { return t.recoveredAt() + judgedFor + t.Timeout }
 
-// maxPromisedDelay is the slowness up to which all guarantees hold. Beyond it, a trial requires only
-// that patient callers are served.
+// maxPromisedDelay is the slowness up to which all guarantees hold. Beyond it, a trial requires
+// only that patient callers are served.
 const maxPromisedDelay = 500 * ms
 
 // transferTries is how often a slow cluster is asked to transfer a leadership.
