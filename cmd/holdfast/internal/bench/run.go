@@ -25,6 +25,7 @@ type Run struct {
 	tally    tally
 	recorder *history.SyncRecorder
 	prefix   string
+	filler   string
 	begin    time.Time
 	end      time.Time
 	table    *timetable
@@ -48,6 +49,7 @@ func (r *Run) Do(ctx context.Context) (*Report, *history.History, error) {
 		return nil, nil, err
 	}
 	r.prefix = o.Prefix + "k"
+	r.filler = newFiller(o)
 	if o.Record {
 		r.recorder = history.NewSyncRecorder()
 		r.prefix = fmt.Sprintf("%sbench-%08x-", o.Prefix, rand.Uint32())
@@ -97,7 +99,7 @@ func (r *Run) prefill(ctx context.Context) error {
 	var once sync.Once
 	var failed error
 	r.each(func(client int) {
-		w := newWorkload(&r.Options, client, r.prefix)
+		w := newWorkload(&r.Options, client, r.prefix, r.filler)
 		for n := next.Add(1) - 1; n < int64(r.Options.Keys); n = next.Add(1) - 1 {
 			opCtx, cancel := context.WithTimeout(ctx, r.Options.Timeout)
 			_, err := r.conn(client).Put(opCtx, []byte(keyName(r.prefix, int(n), r.Options.KeySize)), []byte(w.value()))
@@ -114,7 +116,7 @@ func (r *Run) prefill(ctx context.Context) error {
 
 // client sends operations, one after the other, until the end.
 func (r *Run) client(ctx context.Context, client int) {
-	w := newWorkload(&r.Options, client, r.prefix)
+	w := newWorkload(&r.Options, client, r.prefix, r.filler)
 	for ctx.Err() == nil {
 		due, more := r.due(ctx)
 		if !more {

@@ -14,20 +14,30 @@ type workload struct {
 	client uint64
 	prefix string
 	count  uint64
-	filler []byte
+	filler string
 	seen   map[string]uint64 // versions this client saw, for compare-and-set
 }
 
-func newWorkload(o *Options, client int, prefix string) *workload {
-	w := &workload{
-		opts: o, rng: rand.New(rand.NewPCG(o.Seed, uint64(client)+1)), client: uint64(client) + 1, prefix: prefix,
-		filler: make([]byte, o.ValueSize), seen: map[string]uint64{},
-	}
+// fillerOffsets is the number of different values that a filler contains.
+const fillerOffsets = 1 << 20
+
+// newFiller returns the random text from which all clients cut their values. With a text for each,
+// thousands of clients would spend the first seconds of a run drawing them.
+func newFiller(o *Options) string {
 	const letters = "abcdefghijklmnopqrstuvwxyz0123456789"
-	for i := range w.filler {
-		w.filler[i] = letters[w.rng.IntN(len(letters))]
+	rng := rand.New(rand.NewPCG(o.Seed, 0))
+	text := make([]byte, fillerOffsets+o.ValueSize)
+	for i := range text {
+		text[i] = letters[rng.IntN(len(letters))]
 	}
-	return w
+	return string(text)
+}
+
+func newWorkload(o *Options, client int, prefix, filler string) *workload {
+	return &workload{
+		opts: o, rng: rand.New(rand.NewPCG(o.Seed, uint64(client)+1)), client: uint64(client) + 1, prefix: prefix,
+		filler: filler, seen: map[string]uint64{},
+	}
 }
 
 // next draws an operation.
@@ -63,16 +73,13 @@ func (w *workload) saw(key string, version uint64) {
 // that.
 func (w *workload) value() string {
 	w.count++
+	filler := w.filler[w.rng.IntN(fillerOffsets):][:w.opts.ValueSize]
 	if !w.opts.Record {
-		// Not constant, and cheap.
-		if n := len(w.filler); n > 0 {
-			w.filler[w.count%uint64(n)] ^= 1
-		}
-		return string(w.filler)
+		return filler
 	}
 	text := fmt.Sprintf("%d.%d.", w.client, w.count)
-	if len(text) < len(w.filler) {
-		text += string(w.filler[len(text):])
+	if len(text) < len(filler) {
+		text += filler[len(text):]
 	}
 	return text
 }
