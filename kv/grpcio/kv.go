@@ -40,7 +40,7 @@ type KVConfig struct {
 	// yet written to one connection. At the limit no more requests are read from the client. 0
 	// means 16 MiB.
 	MaxBuffered int
-	// MaxBatchBytes is the maximum size of a batch of several responses; 0 means 1 MiB.
+	// MaxBatchBytes is the maximum size of a batch of several responses; 0 means 64 KiB.
 	MaxBatchBytes int
 	// MaxWatchResponse is the size at which a response of Watch takes no further events; 0 means
 	// 1 MiB.

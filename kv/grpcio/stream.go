@@ -17,8 +17,9 @@ import (
 // stream is not read.
 const maxBatchesWaiting = 4
 
-// maxBatchBytes is the default of KVConfig.MaxBatchBytes.
-const maxBatchBytes = 1 << 20
+// maxBatchBytes is the default of KVConfig.MaxBatchBytes. A client sees nothing of a batch until it
+// is complete, so on a slow link a large one would make the node seem silent.
+const maxBatchBytes = 64 << 10
 
 // serverStream is the node's end of a Stream call.
 type serverStream interface {

@@ -36,6 +36,9 @@ func (c *Core) CheckInvariants() error {
 	for state := range ops.lists {
 		listed += ops.lists[state].n
 	}
+	for _, w := range c.reads {
+		listed += w.waiting.n
+	}
 	for _, g := range c.groups.all {
 		listed += g.awaitingSession.n + g.backingOff.n
 		if err := c.sessions.check(g); err != nil {

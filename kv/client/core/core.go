@@ -19,6 +19,7 @@ type Core struct {
 	retry     retryPolicy
 	resends   resendBudget
 	writes    writeWindow
+	reads     []*readWindow // by endpoint
 	shedder   flow.Shedder
 	ops       opTable
 	routes    routes
@@ -162,6 +163,7 @@ func (c *Core) advance(now env.Instant) {
 	if c.windows.changed && ops.lists[paced].n > 0 {
 		c.pacer.resume(now)
 	}
+	c.resumeReads(now)
 	for i := 0; ; {
 		for i < len(groups.touched) {
 			// This loop only uses up sequence numbers, so it never has to return to a group.

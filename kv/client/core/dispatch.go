@@ -88,7 +88,9 @@ func (c *Core) dispatch(now env.Instant, o *op) {
 		c.ops.hold(o, parked)
 		return
 	}
-	c.send(now, o, ep)
+	if !c.holdRead(now, o, ep) {
+		c.send(now, o, ep)
+	}
 }
 
 func (c *Core) send(now env.Instant, o *op, ep int) {
@@ -108,6 +110,9 @@ func (c *Core) send(now env.Instant, o *op, ep int) {
 	}
 	c.ops.timers.set(&o.timer, timeout)
 	c.windows.charge(o)
+	if o.usesReadWindow() {
+		c.readWindowOf(ep).add(o)
+	}
 	req := o.request(c.routes.cluster)
 	if !o.internal() {
 		req.TimeoutMs = flow.TimeoutMs(o.giveUpAt().Sub(now))

@@ -208,4 +208,6 @@
 //	        too long in the client is not sent (FLOW-2).
 //	CORE-44 While nodes shed the parts of operations, the client limits the number of operations
 //	        with parts, and fails the others at once.
+//	CORE-45 While responses queue in a connection, the reads in flight on it are limited in the same
+//	        way as writes. Reads that wait on the node do not count.
 package core

@@ -47,6 +47,8 @@ const (
 	gathering
 	// paced operations are large writes that wait for a confirmed leader or for its send window.
 	paced
+	// awaitingRoom operations are reads that wait for room in the readWindow of an endpoint.
+	awaitingRoom
 	numStates
 )
 
@@ -114,6 +116,8 @@ type op struct {
 	// smallBytes is the size of any other write. While that is charged to the writeWindow,
 	// windowUsed is how much its group had used when it was.
 	smallBytes, windowUsed int
+	// heldBy is the window that the operation waits for in the state awaitingRoom.
+	heldBy *readWindow
 	// avoid is 1 + the endpoint that the next attempt should avoid, or 0 for none.
 	avoid int
 
@@ -244,6 +248,8 @@ func (o *op) deadlineMessage(tableRequest *op) string {
 		return "no endpoint is connected"
 	case paced:
 		return "queued for the leader, or behind other large writes to it"
+	case awaitingRoom:
+		return "queued behind other reads, whose responses fill the connection"
 	case unrouted:
 		return o.blame(tableRequest, "no node returned the routing table")
 	case awaitingSession:

@@ -59,11 +59,14 @@ func (l *list) remove(o *op) {
 	l.n--
 }
 
-// listOf returns the list for an operation in the given state. Two states have a list per group.
+// listOf returns the list for an operation in the given state. Two states have a list per group,
+// and one has a list per endpoint.
 func (t *opTable) listOf(o *op, state opState) *list {
 	switch {
 	case state == awaitingSession:
 		return &o.group.awaitingSession
+	case state == awaitingRoom:
+		return &o.heldBy.waiting
 	case state == backingOff && o.group != nil:
 		return &o.group.backingOff
 	}

@@ -14,6 +14,11 @@ func (c *Core) Response(now env.Instant, ep int, resp *kvpb.Response) {
 		return
 	}
 	c.endpoints.noteResponse(now, ep, resp.Node)
+	reads := c.readWindowOf(ep)
+	reads.observe(now, resp)
+	if reads.waiting.n > 0 {
+		defer c.advance(now) // even a response that is ignored makes room
+	}
 	e := &c.endpoints.all[ep]
 	if !e.foreign {
 		c.routes.noteVersion(ep, resp.TableVersion)

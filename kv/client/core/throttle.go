@@ -14,8 +14,8 @@ const (
 	// what a node accepts from one stream, so that renewals do not have to wait for room there.
 	minWriteBytes, maxWriteBytes = 32 << 10, 8 << 20
 	initialWriteBytes            = 256 << 10
-	// maxWriteLatency bounds the latency that a writeWindow aims at.
-	maxWriteLatency = 1500 * time.Millisecond
+	// maxTarget bounds usualTarget.
+	maxTarget = 1500 * time.Millisecond
 )
 
 // writeWindow limits the bytes of the writes that have a sequence number, apart from large ones, to
@@ -86,10 +86,13 @@ func (w *writeWindow) observe(now env.Instant, o *op, latency time.Duration, she
 	o.group.writeLimit = max(limit, 1)
 }
 
+// usualTarget returns the latency that the windows aim at, unless the machines are slow.
+func usualTarget(timeout time.Duration) time.Duration { return min(timeout/3, maxTarget) }
+
 // targetLatency returns the latency of a write that the window aims at.
 func (o *op) targetLatency() time.Duration {
 	timeout := o.giveUpAt().Sub(o.submitted)
-	target := min(timeout/3, maxWriteLatency)
+	target := usualTarget(timeout)
 	// On slow machines, even a write that waits for no other can take longer than that.
 	return max(target, min(o.group.writeFloor.MinTarget(), timeout*3/4))
 }
@@ -148,15 +151,18 @@ func (o *op) throttled() bool {
 	case paced:
 		return o.group.leader.confirmed
 	}
-	return o.state == queued
+	return o.state == queued || o.state == awaitingRoom
 }
 
-// expectedLatency returns how long a write will take once it is sent, or 0 if that is unknown. On
-// average, it waits for half of the batch before its own.
+// expectedLatency returns how long an operation will take once it is sent, or 0 if that is unknown.
 func (o *op) expectedLatency() time.Duration {
+	if o.state == awaitingRoom {
+		return o.heldBy.floor.Value()
+	}
 	if o.group == nil || o.smallBytes == 0 {
 		return 0
 	}
+	// On average, a write waits for half of the batch before its own.
 	return o.group.writeFloor.Value() * 3 / 2
 }
 
@@ -168,6 +174,9 @@ func (c *Core) shed(now env.Instant, o *op) bool {
 	}
 	if now < o.deadline {
 		o.rejection = kvpb.Reason_WAITED_TOO_LONG
+	}
+	if o.state == awaitingRoom && o.parent != nil {
+		c.fanOut.noteShed(now, o.parent)
 	}
 	c.giveUp(now, o, ReasonDeadline, o.deadlineMessage(nil))
 	return true
