@@ -124,8 +124,7 @@ func resize(a *service.Account, bytes int) bool {
 
 // queue counts a response that is about to be sent until its client has read it, and reports
 // whether there is room for it.
-func (c *call) queue(resp proto.Message) bool {
-	size := proto.Size(resp)
+func (c *call) queue(size int) bool {
 	if size > allowance && c.from.Admission.LacksMemoryFor(kvpb.RequestKind_KEYSPACE_READ, size) {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
@@ -80,7 +81,9 @@ func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPag
 	}
 	resp := cursor.Response()
 	resp.Header = c.header(resp.Header.Revision)
-	if resize(held, 0); !c.queue(resp) {
+	resize(held, 0)
+	size := proto.Size(resp)
+	if !c.from.Conn.Enqueue(size) || !c.queue(size) {
 		return nil, errOverloaded
 	}
 	return resp, nil
@@ -119,7 +122,7 @@ func (c *call) rangeStream(ctx context.Context, s messages) error {
 		switch part := (&etcdpb.RangeResponse{Kvs: cursor.Take()}); {
 		case len(part.Kvs) == 0:
 			return nil
-		case !c.queue(part):
+		case !c.queue(proto.Size(part)):
 			return errOverloaded
 		default:
 			return s.SendMsg(&etcdpb.RangeStreamResponse{RangeResponse: part})

@@ -6,6 +6,8 @@ import (
 	"io"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
@@ -116,7 +118,7 @@ func (w *watcher) step(ctx context.Context) error {
 			return nil
 		case len(resp.Events) > 0 && !w.from.Caller.May(w.mayWatch(req)): // GATE-1
 			w.feed.locked(func() { w.stream.Cancel(resp.WatchId, errDenied.Error()) })
-		case !w.queue(resp):
+		case !w.queue(proto.Size(resp)):
 			return errOverloaded
 		default:
 			resp.Header = w.header(resp.Header.Revision)

@@ -11,4 +11,6 @@
 //	       that has happened, so a burst that fits its deadlines is served completely.
 //	FLOW-3 Windows that share a resource keep the latency below the timeouts of their requests, as
 //	       far as the load causes it.
+//	FLOW-4 A Backlog sheds no response unless one would miss its deadline at the rate that the
+//	       connection has had while it was busy.
 package flow

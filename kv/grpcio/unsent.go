@@ -15,6 +15,11 @@ type callConn struct {
 
 func callConnOf(ctx context.Context) callConn { return callConn{connOf(ctx), ctx} }
 
+// Enqueue implements service.Conn.
+func (c callConn) Enqueue(size int) bool {
+	return c.conn == nil || size < service.LargeBytes || !c.speaksGRPC.Load() || intake.Enqueue(c.ctx, size)
+}
+
 // AddUnsent records that size bytes are about to be sent. gRPC accepts any number of unary
 // responses, and never writes the rest of one that its client gives up on. Only package intake sees
 // what becomes of each.

@@ -27,6 +27,8 @@ var (
 	ErrOverloaded = Errorf(Overloaded, "too much data in flight on this node: retry later")
 	// ErrResultDropped means that there is no memory for the result of a write.
 	ErrResultDropped = Errorf(Unknown, "too much data in flight on this node to return the result")
+
+	errSlowConnection = Errorf(Overloaded, "the connection is too busy to deliver the response in time: read less, or retry later")
 )
 
 // Admission applies the limits of one front end to its requests, and counts them (GRPC-10).
@@ -43,6 +45,9 @@ type Admission struct {
 
 // Conn is the connection that carries a request.
 type Conn interface {
+	// Enqueue reports whether a response is likely to arrive before the deadline of its call. If so,
+	// AddUnsent must follow.
+	Enqueue(bytes int) bool
 	// AddUnsent charges the Budget for a response until it has been written.
 	AddUnsent(bytes int)
 	// Unsent returns the size of the responses that have not been written yet.
@@ -117,9 +122,13 @@ func (a *Admission) run(ctx context.Context, conn Conn, req Request, execute fun
 	if readOnly && (a.Budget.Full() || a.Crowded(res.Bytes, unsent)) || a.LacksRoomFor(readOnly, res.Bytes, unsent) {
 		return 0, Dropped(readOnly, res.Code)
 	}
-	if ctx.Err() == nil { // the response to a call that its client has abandoned is never written
-		conn.AddUnsent(res.Bytes)
+	if ctx.Err() != nil { // the response to a call that its client has abandoned is never written
+		return res.Code, nil
 	}
+	if readOnly && !conn.Enqueue(res.Bytes) {
+		return 0, errSlowConnection
+	}
+	conn.AddUnsent(res.Bytes)
 	return res.Code, nil
 }
 

@@ -96,8 +96,9 @@ type call struct {
 	isClosed bool
 	// open is the memory that is charged until the call is closed.
 	open int
-	// unsent is the size of the tracked responses that have not been written.
-	unsent int
+	// unsent is the size of the tracked responses that have not been written, and inBacklog is
+	// the part of it that counts in outbox.backlog.
+	unsent, inBacklog int
 	// unread counts the bytes that were received and not decoded, and frames the memory that they
 	// take. decoded is the memory of the message that the handler is working on.
 	unread, frames, decoded int

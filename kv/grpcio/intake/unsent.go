@@ -2,7 +2,10 @@ package intake
 
 import (
 	"context"
+	"time"
 
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
@@ -18,6 +21,48 @@ type outbox struct {
 	account Account
 	// discarded is the unsent part of the responses whose streams are closed.
 	discarded int
+	// backlog has the responses that Enqueue has admitted. Its time counts from epoch.
+	backlog flow.Backlog
+	epoch   time.Time
+}
+
+// Enqueue reports whether the connection is likely to deliver the response of a unary call in time.
+// If so, TrackUnsent must follow. While its socket is full, gRPC writes responses long after their
+// calls have been canceled, so they must not reach it in the first place.
+func Enqueue(ctx context.Context, size int) bool {
+	c := callOf(ctx)
+	c.conn.intake.mu.Lock()
+	defer c.conn.intake.mu.Unlock()
+	if c.isClosed || c.inBacklog > 0 {
+		return true
+	}
+	out := &c.conn.outbox
+	if out.epoch.IsZero() {
+		out.epoch = time.Now()
+	}
+	deadline := env.Never
+	if at, ok := ctx.Deadline(); ok {
+		deadline = env.Instant(at.Sub(out.epoch))
+	}
+	if !out.backlog.Admit(env.Instant(time.Since(out.epoch)), size, deadline) {
+		return false
+	}
+	c.inBacklog = size
+	return true
+}
+
+// dequeue notes that up to size bytes of a call's response have been written. The caller holds
+// Intake.mu.
+func (o *outbox) dequeue(c *call, size int) {
+	if c.inBacklog == 0 {
+		return
+	}
+	size = min(size, c.inBacklog)
+	c.inBacklog -= size
+	o.backlog.Sent(size)
+	if c.inBacklog == 0 {
+		o.backlog.Remove(0)
+	}
 }
 
 // TrackUnsent removes size bytes from an account as the call's responses are written, or when they
@@ -55,12 +100,17 @@ func (n *conn) sendingData(h *frameHeader) {
 	defer n.intake.mu.Unlock()
 	if c := n.calls[h.stream()]; c != nil {
 		n.release(&c.unsent, h.length())
+		n.outbox.dequeue(c, h.length())
 	}
 }
 
 // discard notes that the stream of a call is closed. gRPC drops its responses on the goroutine that
 // writes, so a client that does not read cannot free them by canceling. The caller holds Intake.mu.
 func (n *conn) discard(c *call) {
+	if c.inBacklog > 0 {
+		n.outbox.backlog.Remove(c.inBacklog)
+		c.inBacklog = 0
+	}
 	n.outbox.discarded += c.unsent
 	if !n.behind.Load() {
 		n.release(&n.outbox.discarded, c.unsent)
