@@ -8,16 +8,18 @@ import (
 	"time"
 )
 
-// offeredLoad starts puts on a schedule, whether or not the earlier ones have ended.
+// offeredLoad starts calls on a schedule, whether or not the earlier ones have ended.
 type offeredLoad struct {
 	front   *loadedFrontEnd
 	value   []byte
 	timeout time.Duration
-	// keys is the number of keys that are written in turn.
+	// keys is the number of keys that are used in turn.
 	keys int64
-	// perPut is the inverse of the measured capacity.
-	perPut time.Duration
-	puts   atomic.Int64
+	// reading makes the calls gets instead of puts.
+	reading bool
+	// perCall is the inverse of the measured capacity.
+	perCall time.Duration
+	calls   atomic.Int64
 }
 
 // measure finds the capacity with callers that wait for their responses.
@@ -27,29 +29,36 @@ func (l *offeredLoad) measure() {
 	for range 16 {
 		c.running.Go(func() {
 			for time.Since(began) < 3*time.Second && c.failure.Load() == nil {
-				l.put(&c)
+				l.call(&c)
 			}
 		})
 	}
 	c.running.Wait()
-	l.perPut = time.Since(began) / time.Duration(max(c.succeeded.Load(), 1))
+	l.perCall = time.Since(began) / time.Duration(max(c.succeeded.Load(), 1))
 }
 
-func (l *offeredLoad) put(c *loadedCalls) {
+func (l *offeredLoad) call(c *loadedCalls) {
 	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
 	defer cancel()
-	if err := l.front.put(ctx, fmt.Appendf(nil, "load/%d", l.puts.Add(1)%l.keys), l.value); err != nil {
+	key := fmt.Appendf(nil, "load/%d", l.calls.Add(1)%l.keys)
+	var err error
+	if l.reading {
+		err = l.front.get(ctx, key)
+	} else {
+		err = l.front.put(ctx, key, l.value)
+	}
+	if err != nil {
 		c.failure.Store(&err)
 		return
 	}
 	c.succeeded.Add(1)
 }
 
-// offer starts n puts, and returns without waiting for their responses.
+// offer starts n calls, and returns without waiting for their responses.
 func (l *offeredLoad) offer(n int, interval time.Duration) *loadedCalls {
 	c := &loadedCalls{offered: int64(n)}
 	for range n {
-		c.running.Go(func() { l.put(c) })
+		c.running.Go(func() { l.call(c) })
 		time.Sleep(interval)
 	}
 	return c
@@ -57,11 +66,14 @@ func (l *offeredLoad) offer(n int, interval time.Duration) *loadedCalls {
 
 // offerFor offers a percentage of the capacity for some time.
 func (l *offeredLoad) offerFor(d time.Duration, percent int) *loadedCalls {
-	interval := l.perPut * 100 / time.Duration(percent)
+	interval := l.perCall * 100 / time.Duration(percent)
 	return l.offer(int(d/interval), interval)
 }
 
-// loadedCalls are the puts of one phase.
+// minCalls is the smallest number of calls that is worth judging.
+const minCalls = 20
+
+// loadedCalls are the calls of one phase.
 type loadedCalls struct {
 	running   sync.WaitGroup
 	offered   int64
@@ -69,14 +81,14 @@ type loadedCalls struct {
 	failure   atomic.Pointer[error]
 }
 
-// require waits for the puts, of which a percentage must succeed.
+// require waits for the calls, of which a percentage must succeed.
 func (c *loadedCalls) require(when string, percent int64) error {
 	c.running.Wait()
 	switch n := c.succeeded.Load(); {
-	case c.offered < 20:
-		return fmt.Errorf("the capacity allows only %d puts %s", c.offered, when)
+	case c.offered < minCalls:
+		return fmt.Errorf("the capacity allows only %d calls %s", c.offered, when)
 	case n < c.offered*percent/100:
-		return fmt.Errorf("%d of %d puts %s have succeeded: %w", n, c.offered, when, *c.failure.Load())
+		return fmt.Errorf("%d of %d calls %s have succeeded: %w", n, c.offered, when, *c.failure.Load())
 	}
 	return nil
 }

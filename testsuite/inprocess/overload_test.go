@@ -31,6 +31,7 @@ var disturbances = map[string]func(*loadTrial) error{
 	"overload":    (*loadTrial).overload,
 	"outage":      (*loadTrial).overloadWithOutage,
 	"maintenance": (*loadTrial).overloadWithMaintenance,
+	"reads":       (*loadTrial).overloadWithReads,
 	"slow":        (*loadTrial).slowDisks,
 }
 
@@ -41,9 +42,7 @@ func TestLoadTrials(t *testing.T) {
 		for _, disturbance := range slices.Sorted(maps.Keys(disturbances)) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
 				t.Run(fmt.Sprintf("%s-%s-%d", disturbance, front, seed), func(t *testing.T) {
-					l := drawLoadTrial(seed, disturbance, front)
-					t.Logf("%+v", l.loadSettings)
-					requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
+					drawLoadTrial(seed, disturbance, front).requirePass(t)
 				})
 			}
 		}
@@ -55,8 +54,28 @@ func TestHangingManifestsDelayNoWrites(t *testing.T) {
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
-		t.Logf("%+v", l.loadSettings)
-		requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
+		l.requirePass(t)
+	}
+}
+
+// Goal: gRPC clients whose link is too slow for their responses recover from an overload (FLOW-4).
+// They are also served during it, unless the buffers of the network hold much of a timeout.
+func TestResponsesOnSlowClientLinks(t *testing.T) {
+	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
+		for _, front := range []string{"Store", "etcd"} {
+			t.Run(fmt.Sprintf("recovery-%s-%d", front, seed), func(t *testing.T) {
+				l := drawLoadTrial(seed, "reads", front)
+				l.slowClient = true
+				l.disturb = (*loadTrial).recoverFromReads
+				l.requirePass(t)
+			})
+			t.Run(fmt.Sprintf("goodput-%s-%d", front, seed), func(t *testing.T) {
+				l := drawLoadTrial(seed, "reads", front)
+				l.slowClient = true
+				l.valueBytes = 32 << 10 // the buffers then hold less than half a second
+				l.requirePass(t)
+			})
+		}
 	}
 }
 
@@ -77,12 +96,14 @@ type loadSettings struct {
 	outage, task string
 }
 
-// loadTrial offers puts through one node.
+// loadTrial offers calls through one node.
 type loadTrial struct {
 	loadSettings
 	offeredLoad
 	connect frontEndDialer
 	disturb func(*loadTrial) error
+	// slowClient makes the client call the leader itself, and limits its links too.
+	slowClient bool
 
 	run *Run
 	// leader leads the first partition when the trial begins.
@@ -109,13 +130,23 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 	if l.task == "join" {
 		l.partitions = 4 // enough for the new node to get some
 	}
+	if disturbance == "reads" {
+		// All responses must cross a limited link. The Go client calls the leader itself.
+		l.partitions = 1
+		l.slowClient = front == "Go"
+	}
 	if disturbance == "burst" {
 		l.timeoutSeconds *= 3
 	}
 	l.keys = 16
-	l.value = bytes.Repeat([]byte{'v'}, l.valueBytes)
 	l.timeout = time.Duration(l.timeoutSeconds) * time.Second
 	return l
+}
+
+func (l *loadTrial) requirePass(t *testing.T) {
+	t.Logf("%+v", l.loadSettings)
+	l.value = bytes.Repeat([]byte{'v'}, l.valueBytes)
+	requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
 }
 
 func (l *loadTrial) plan() *plan.Plan {
@@ -143,7 +174,7 @@ func (l *loadTrial) prepare(r *Run) *Activity {
 	return &Activity{Attack: func(ctx context.Context) {
 		<-ctx.Done()
 		if err := l.execute(); err != nil {
-			r.Report(verdict.Violationf(verdict.OracleLiveness, "load", "at a capacity of one put per %v: %v", l.perPut, err))
+			r.Report(verdict.Violationf(verdict.OracleLiveness, "load", "at a capacity of one call per %v: %v", l.perCall, err))
 		}
 	}}
 }
@@ -154,6 +185,9 @@ func (l *loadTrial) execute() (err error) {
 	l.leader = l.run.Cluster.Leader(1)
 	// This node has to forward at least the calls for the first partition.
 	through := l.run.Cluster.Node(l.leader.Number%l.nodes + 1)
+	if l.slowClient {
+		through = l.leader
+	}
 	l.front, err = l.connect(ctx, l.run.Operator, through)
 	if err != nil {
 		return err
@@ -168,18 +202,18 @@ func (l *loadTrial) limitBandwidth() {
 	isNode := func(ip netip.Addr) bool { return ip.As4()[2] < clientSubnet }
 	l.run.Net.SetLinks(func(route memnet.Route) memnet.Link {
 		link := calmLink
-		if isNode(route.From) && isNode(route.To) {
+		if isNode(route.From) && (isNode(route.To) || l.slowClient) {
 			link.BytesPerSecond = int64(l.valuesPerSecond * l.valueBytes)
 		}
 		return link
 	})
 }
 
-// burst offers a third of a timeout's worth of puts at once, beside 60 % of the capacity. All must
+// burst offers a third of a timeout's worth of calls at once, beside 60 % of the capacity. All must
 // succeed, although no caller retries.
 func (l *loadTrial) burst() error {
 	terms := l.terms()
-	burst := l.offer(int(l.timeout/3/l.perPut), 0)
+	burst := l.offer(max(int(l.timeout/3/l.perCall), minCalls), 0)
 	beside := l.offerFor(10*time.Second, 60)
 	return errors.Join(burst.require("in the burst", 100), beside.require("beside the burst", 100), l.requireIsolation(terms))
 }
@@ -191,6 +225,21 @@ func (l *loadTrial) overload() error {
 	overloaded := l.offerFor(6*time.Second, 300)
 	l.offerFor(l.timeout, 300)
 	return errors.Join(l.requireRecovery(), overloaded.require("at three times the capacity", 70/3), l.requireIsolation(terms))
+}
+
+// overloadWithReads fills the links with responses instead of requests.
+func (l *loadTrial) overloadWithReads() error {
+	l.reading = true
+	l.measure()
+	return errors.Join(l.burst(), l.overload())
+}
+
+// recoverFromReads is overloadWithReads without any requirement while the overload lasts.
+func (l *loadTrial) recoverFromReads() error {
+	l.reading = true
+	l.measure()
+	l.offerFor(15*time.Second, 300)
+	return l.requireRecovery()
 }
 
 // slowDisks makes each sync take a quarter of the timeout. A write waits for two of them.
@@ -219,7 +268,7 @@ func (l *loadTrial) hangManifests() error {
 	}
 	const mebibyte = 1 << 20
 	l.keys = math.MaxInt64 // the engine's buffer absorbs writes that replace each other
-	interval := 2 * l.perPut
+	interval := 2 * l.perCall
 	for written := 0; hanging.Load() < 2; written += l.valueBytes {
 		if written > 32*mebibyte {
 			return errors.New("the engines do not flush")

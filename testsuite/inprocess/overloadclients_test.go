@@ -16,9 +16,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
-// loadedFrontEnd is a client that writes, and holds a lease on the same connection.
+// loadedFrontEnd is a client that reads and writes, and holds a lease on the same connection.
 type loadedFrontEnd struct {
 	put func(ctx context.Context, key, value []byte) error
+	get func(ctx context.Context, key []byte) error
 	// checkLease returns an error if the lease has been lost.
 	checkLease func() error
 }
@@ -55,6 +56,10 @@ func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd
 			_, err := c.Put(ctx, key, value)
 			return err
 		},
+		get: func(ctx context.Context, key []byte) error {
+			_, err := c.Get(ctx, key)
+			return err
+		},
 		checkLease: lock.Err,
 	}, err
 }
@@ -73,6 +78,10 @@ func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, e
 	return &loadedFrontEnd{
 		put: func(ctx context.Context, key, value []byte) error {
 			_, err := store.Put(ctx, &storepb.PutRequest{Key: key, Value: value})
+			return err
+		},
+		get: func(ctx context.Context, key []byte) error {
+			_, err := store.Get(ctx, &storepb.GetRequest{Key: key})
 			return err
 		},
 		checkLease: keepRenewing(ctx, func() error {
@@ -98,6 +107,9 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 		put: func(ctx context.Context, key, value []byte) error {
 			return c.Call(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: key, Value: value}, &etcdpb.PutResponse{})
 		},
+		get: func(ctx context.Context, key []byte) error {
+			return c.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: key}, &etcdpb.RangeResponse{})
+		},
 		checkLease: keepRenewing(ctx, func() error {
 			resp := &etcdpb.LeaseResponse{}
 			err := c.Call(ctx, etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: grant.ID}, resp)
@@ -112,7 +124,7 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 // loadedRedis has a pool of connections with one command each, and no lease.
 func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
 	idle := make(chan net.Conn, 1<<14)
-	put := func(ctx context.Context, key, value []byte) (err error) {
+	do := func(ctx context.Context, command []byte) (err error) {
 		var conn net.Conn
 		select {
 		case conn = <-idle:
@@ -125,17 +137,28 @@ func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, 
 		}
 		deadline, _ := ctx.Deadline()
 		_ = conn.SetDeadline(deadline)
-		// If the write fails, so does the read.
-		fmt.Fprintf(conn, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
-		reply, err := bufio.NewReader(conn).ReadString('\n')
+		_, _ = conn.Write(command) // if this fails, so does the read
+		lines := bufio.NewReader(conn)
+		reply, err := lines.ReadString('\n')
+		if err == nil && reply[0] == '$' {
+			_, err = lines.ReadString('\n') // the values have no line breaks
+		}
 		if err != nil {
 			return errors.Join(err, conn.Close())
 		}
 		idle <- conn
-		if reply != "+OK\r\n" {
+		if reply[0] == '-' {
 			return errors.New(reply)
 		}
 		return nil
 	}
-	return &loadedFrontEnd{put: put, checkLease: func() error { return nil }}, nil
+	return &loadedFrontEnd{
+		put: func(ctx context.Context, key, value []byte) error {
+			return do(ctx, fmt.Appendf(nil, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value))
+		},
+		get: func(ctx context.Context, key []byte) error {
+			return do(ctx, fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key))
+		},
+		checkLease: func() error { return nil },
+	}, nil
 }
