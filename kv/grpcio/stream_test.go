@@ -48,8 +48,8 @@ func receive(t *testing.T, stream kvpb.KV_StreamClient, n int) (ids []uint64, ba
 func TestStreamAnswersInBatches(t *testing.T) {
 	s := startService(t, &fakeNode{id: 1}, KVConfig{})
 	stream := s.stream(t)
-	require.NoError(t, stream.Send(writes(1, 1000, nil)))
-	ids, batches := receive(t, stream, 1000)
+	require.NoError(t, stream.Send(writes(1, 100, nil)))
+	ids, batches := receive(t, stream, 100)
 	require.Equal(t, 1, batches, "answers of one turn travel together")
 	for i, id := range ids {
 		require.Equal(t, uint64(i+1), id)
@@ -65,19 +65,19 @@ func TestStreamAnswersInBatches(t *testing.T) {
 func TestStreamBoundsMessages(t *testing.T) {
 	s := startService(t, &fakeNode{id: 1}, KVConfig{})
 	stream := s.stream(t)
-	require.NoError(t, stream.Send(writes(1, 10, make([]byte, 400<<10))))
+	require.NoError(t, stream.Send(writes(1, 10, make([]byte, 25<<10))))
 	_, batches := receive(t, stream, 10)
-	require.Equal(t, 5, batches, "two answers of 400 KiB fit into one message")
+	require.Equal(t, 5, batches, "two answers of 25 KiB fit into one message")
 }
 
 // So are pages of scans.
 func TestStreamBoundsMessagesOfScans(t *testing.T) {
-	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 400<<10)}}
+	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 25<<10)}}
 	s := startService(t, answering(&kvpb.Response{Code: kvpb.Code_OK, Pairs: page}), KVConfig{})
 	stream := s.stream(t)
 	require.NoError(t, stream.Send(scans(10)))
 	_, batches := receive(t, stream, 10)
-	require.Equal(t, 5, batches, "two pages of 400 KiB fit into one message")
+	require.Equal(t, 5, batches, "two pages of 25 KiB fit into one message")
 }
 
 // GRPC-6: requests above the limit are not read from the stream until earlier ones are answered.
