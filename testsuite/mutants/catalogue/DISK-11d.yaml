@@ -5,6 +5,8 @@ source: "package node, sharedFlush"
 directed:
   package: ./kv/node
   run: TestIdleGroupsPinNoLogSegments
+specification:
+  class: not-safety
 edits:
   - package: kv/replica
     func: Compactor.BeginFlush

@@ -6,6 +6,8 @@ oracles: [liveness/load]
 load: true
 sharded: true
 seeds: 600
+specification:
+  class: not-safety
 edits:
   - package: kv/wal
     func: Log.plan
