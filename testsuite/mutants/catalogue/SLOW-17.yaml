@@ -10,5 +10,5 @@ specification:
 edits:
   - package: raft
     func: Raft.retryAfterSplitVote
-    old: 'r.electionTimeout()*8/5'
+    old: 'r.electionTimeout()*3/2'
     new: '0'
