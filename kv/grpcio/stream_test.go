@@ -46,10 +46,10 @@ func receive(t *testing.T, stream kvpb.KV_StreamClient, n int) (ids []uint64, ba
 // Requests of a batch are answered, matched by id, in about as few batches. After CloseSend the
 // stream ends once all are answered.
 func TestStreamAnswersInBatches(t *testing.T) {
-	s := startService(t, &fakeNode{id: 1}, KVConfig{})
+	s := startService(t, &fakeNode{id: 1}, KVConfig{MaxBatchBytes: 1 << 20})
 	stream := s.stream(t)
-	require.NoError(t, stream.Send(writes(1, 100, nil)))
-	ids, batches := receive(t, stream, 100)
+	require.NoError(t, stream.Send(writes(1, 1000, nil)))
+	ids, batches := receive(t, stream, 1000)
 	require.Equal(t, 1, batches, "answers of one turn travel together")
 	for i, id := range ids {
 		require.Equal(t, uint64(i+1), id)

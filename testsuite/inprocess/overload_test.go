@@ -213,7 +213,11 @@ func (l *loadTrial) limitBandwidth() {
 // succeed, although no caller retries.
 func (l *loadTrial) burst() error {
 	terms := l.terms()
-	burst := l.offer(max(int(l.timeout/3/l.perCall), minCalls), 0)
+	calls := int(l.timeout / 3 / l.perCall)
+	if l.reading {
+		calls = max(calls, minCalls) // trials of reads have shorter timeouts
+	}
+	burst := l.offer(calls, 0)
 	beside := l.offerFor(10*time.Second, 60)
 	return errors.Join(burst.require("in the burst", 100), beside.require("beside the burst", 100), l.requireIsolation(terms))
 }

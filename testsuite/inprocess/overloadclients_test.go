@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
@@ -124,7 +125,7 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 // loadedRedis has a pool of connections with one command each, and no lease.
 func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
 	idle := make(chan net.Conn, 1<<14)
-	do := func(ctx context.Context, command []byte) (err error) {
+	do := func(ctx context.Context, command []byte, wantPrefix string) (err error) {
 		var conn net.Conn
 		select {
 		case conn = <-idle:
@@ -147,17 +148,17 @@ func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, 
 			return errors.Join(err, conn.Close())
 		}
 		idle <- conn
-		if reply[0] == '-' {
+		if !strings.HasPrefix(reply, wantPrefix) {
 			return errors.New(reply)
 		}
 		return nil
 	}
 	return &loadedFrontEnd{
 		put: func(ctx context.Context, key, value []byte) error {
-			return do(ctx, fmt.Appendf(nil, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value))
+			return do(ctx, fmt.Appendf(nil, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value), "+OK\r\n")
 		},
 		get: func(ctx context.Context, key []byte) error {
-			return do(ctx, fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key))
+			return do(ctx, fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key), "$")
 		},
 		checkLease: func() error { return nil },
 	}, nil
