@@ -19,7 +19,8 @@ func TestClientHasFewDependencies(t *testing.T) {
 	require.Equal(t, []string{
 		"github.com/cespare/xxhash/v2",
 		ours + "hashing", ours + "internal/sleep", ours + "kv/client", ours + "kv/client/core", ours + "kv/env", ours + "kv/feature",
-		ours + "kv/flow", ours + "kv/grpcio/dial", ours + "kv/kvop", ours + "kv/kvpb", ours + "kv/secure", ours + "kv/versions",
+		ours + "kv/flow", ours + "kv/grpcio/dial", ours + "kv/kvop", ours + "kv/kvpb", ours + "kv/ordered", ours + "kv/secure",
+		ours + "kv/versions",
 		"github.com/planetscale/vtprotobuf",
 		"golang.org/x/net", "golang.org/x/sys", "golang.org/x/text", "google.golang.org/genproto/googleapis/rpc", // of gRPC
 		"google.golang.org/grpc", "google.golang.org/protobuf",

@@ -1,5 +1,7 @@
 package ordered
 
+import "iter"
+
 // Keys is a set of keys.
 type Keys struct{ root *node }
 
@@ -17,6 +19,16 @@ func (k *Keys) First(from, to string) (key string, found bool) {
 		n = n.child[left]
 	}
 	return key, found && below(key, to)
+}
+
+// All returns the keys in [from, to) in ascending order.
+func (k *Keys) All(from, to string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		key, found := k.First(from, to)
+		for found && yield(key) {
+			key, found = k.First(key+"\x00", to)
+		}
+	}
 }
 
 // Ranges is a set of ranges [from, to), which may overlap. An empty to means that a range has no

@@ -21,6 +21,8 @@ type Tx struct {
 	byName   map[string]*txKey
 	required []Item
 	lists    txLists
+	// written is nil until the attempt lists keys.
+	written *writtenKeys
 	// reread is set if a key was read a second time to get its TTL.
 	reread bool
 	// usage covers keys. It is kept up to date because scripts ask for it after every command.
@@ -42,9 +44,6 @@ type txKey struct {
 	// ttl is the key's remaining TTL in the cluster, if ttlRead is set.
 	ttl     time.Duration
 	ttlRead bool
-	// listed is 1 if countedIn has the key, and otherwise 0. It saves repeated counts a search.
-	countedIn *fetchedRange
-	listed    int
 }
 
 func (t *Tx) at(key []byte) *txKey {

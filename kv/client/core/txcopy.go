@@ -1,10 +1,6 @@
 package core
 
-import (
-	"slices"
-
-	"github.com/holdfastdb/holdfast/kv/kvop"
-)
+import "github.com/holdfastdb/holdfast/kv/ordered"
 
 // ReadSet is what an attempt of a transaction has read.
 type ReadSet struct {
@@ -17,16 +13,19 @@ type ReadSet struct {
 // which were then read, gets its values, because the next attempt may read other keys of it.
 func (t *Tx) readSet() *ReadSet {
 	s := &ReadSet{}
+	var read ordered.Keys
 	for _, k := range t.keys {
 		if k.ttlRead {
 			s.KeysWithTTL = append(s.KeysWithTTL, k.key)
 		} else {
 			s.Keys = append(s.Keys, k.key)
+			read.Set(string(k.key), true)
 		}
 	}
-	for _, seen := range t.lists.seen {
+	for _, seen := range t.lists.seen.All() {
 		spec := *seen.spec
-		if spec.KeysOnly && spec.MaxBytes == 0 && slices.ContainsFunc(s.Keys, seen.keys.Contains) {
+		_, someRead := read.First(string(seen.keys.From), string(seen.keys.To))
+		if spec.KeysOnly && spec.MaxBytes == 0 && someRead {
 			spec.KeysOnly = false
 		}
 		s.Lists = append(s.Lists, spec)
@@ -40,11 +39,8 @@ func (t *Tx) stored(key []byte, withTTL bool) (r ItemResult, known bool) {
 		r = ItemResult{Found: k.value != nil, Value: k.value, Version: k.read.ExpectVersion, TTL: k.ttl}
 		return r, !withTTL || k.ttlRead || !r.Found
 	}
-	for _, s := range t.lists.seen {
-		if !s.keys.Contains(key) {
-			continue
-		}
-		switch pairs := s.source.within(kvop.Range{From: key, To: kvop.Successor(key)}); {
+	for _, s := range t.lists.seen.Containing(key) {
+		switch pairs := s.source.within(rangeOfKey(key)); {
 		case len(pairs) == 0:
 			return r, true
 		case s.source.hasValues && !withTTL:
@@ -70,7 +66,7 @@ func (r *TxnRun) UseCopy(from *Tx) {
 	r.expect("UseCopy", TxnExecute, TxnResume)
 	a := &r.attempt
 	a.copy = from
-	for _, s := range from.lists.seen { // the rest of a fetched range was not validated
+	for _, s := range from.lists.seen.All() { // the rest of a fetched range was not validated
 		a.tx.lists.add(&fetchedRange{keys: s.keys, pairs: s.source.within(s.keys), hasValues: s.source.hasValues})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/ordered"
 )
 
 // MaxTxnListKeys is the most keys that the lists of one transaction may cover in total.
@@ -15,10 +16,12 @@ const MaxTxnListKeys = kvop.MaxRangeKeys
 // txLists is what an attempt knows about ranges of keys (CORE-30).
 type txLists struct {
 	// fetched are the results of the attempt's List operations, and bytes is their size.
-	fetched []*fetchedRange
+	fetched ordered.RangeList[*fetchedRange]
 	bytes   int
-	// seen are the parts of them that the function has seen, which must not change.
-	seen []seenRange
+	// seen are the parts of them that the function has seen, which must not change. They have
+	// seenKeys keys.
+	seen     ordered.RangeList[seenRange]
+	seenKeys int
 }
 
 // fetchedRange is the content of a range at one point in time.
@@ -63,6 +66,16 @@ func (f *fetchedRange) begins(spec *ListSpec) bool {
 	return r.Within(start) && (f.hasValues || spec.KeysOnly || spec.CountOnly)
 }
 
+// sourcesFor returns the fetched ranges at which a list begins.
+func (l *txLists) sourcesFor(spec *ListSpec) []*fetchedRange {
+	keys := spec.Range()
+	if !spec.Reverse {
+		keys = rangeOfKey(keys.From)
+	}
+	overlapping := l.fetched.Overlapping(string(keys.From), string(keys.To))
+	return slices.DeleteFunc(overlapping, func(f *fetchedRange) bool { return !f.begins(spec) })
+}
+
 // record adds the result of a List operation.
 func (l *txLists) record(spec *ListSpec, r *Result) {
 	f := &fetchedRange{keys: spec.Range(), pairs: slices.Clone(r.Pairs), hasValues: !spec.KeysOnly}
@@ -76,25 +89,32 @@ func (l *txLists) record(spec *ListSpec, r *Result) {
 }
 
 func (l *txLists) add(f *fetchedRange) {
-	l.fetched = append(l.fetched, f)
+	l.fetched.Add(string(f.keys.From), string(f.keys.To), f)
 	l.bytes += pairBytes(f.pairs)
 }
 
 // protect makes the attempt depend on a part of a fetched range.
 func (l *txLists) protect(s seenRange) error {
 	within := func(a, b seenRange) bool { return a.source == b.source && a.keys.Within(b.keys) }
-	if slices.ContainsFunc(l.seen, func(old seenRange) bool { return within(s, old) }) {
+	if slices.ContainsFunc(l.seen.Containing(s.keys.From), func(old seenRange) bool { return within(s, old) }) {
 		return nil
 	}
-	seen := append(slices.DeleteFunc(slices.Clone(l.seen), func(old seenRange) bool { return within(old, s) }), s)
-	keys := 0
-	for _, s := range seen {
-		keys += len(s.source.within(s.keys))
+	keys := l.seenKeys + len(s.source.within(s.keys))
+	var replaced []kvop.Range
+	for _, old := range l.seen.Overlapping(string(s.keys.From), string(s.keys.To)) {
+		if within(old, s) {
+			keys -= len(old.source.within(old.keys))
+			replaced = append(replaced, old.keys)
+		}
 	}
 	if keys > MaxTxnListKeys {
 		return errTooManyListKeys()
 	}
-	l.seen = seen
+	for _, r := range replaced {
+		l.seen.DeleteFunc(string(r.From), string(r.To), func(old seenRange) bool { return old.source == s.source })
+	}
+	l.seen.Add(string(s.keys.From), string(s.keys.To), s)
+	l.seenKeys = keys
 	return nil
 }
 
@@ -108,11 +128,8 @@ func listError(message string) *Error {
 
 // get returns the value of a key, or nil if it is absent, provided that a seen range shows that.
 func (l *txLists) get(key []byte) (value []byte, known bool) {
-	for _, s := range l.seen {
-		if !s.keys.Contains(key) {
-			continue
-		}
-		switch pairs := s.source.within(kvop.Range{From: key, To: kvop.Successor(key)}); {
+	for _, s := range l.seen.Containing(key) {
+		switch pairs := s.source.within(rangeOfKey(key)); {
 		case len(pairs) == 0:
 			return nil, true
 		case s.source.hasValues:
@@ -124,20 +141,19 @@ func (l *txLists) get(key []byte) (value []byte, known bool) {
 
 // conditions returns the items that require the seen ranges to be unchanged.
 func (l *txLists) conditions() (items []Item) {
-	for _, s := range l.seen {
+	for _, s := range l.seen.All() {
 		items = append(items, Item{Kind: RequireRange, Key: s.keys.From, listed: &listedRange{to: s.keys.To, pairs: s.source.within(s.keys)}})
 	}
 	return items
 }
 
 // reads returns the number of List operations that the seen ranges come from.
-func (l *txLists) reads() (n int) {
-	for _, f := range l.fetched {
-		if slices.ContainsFunc(l.seen, func(s seenRange) bool { return s.source == f }) {
-			n++
-		}
+func (l *txLists) reads() int {
+	sources := map[*fetchedRange]bool{}
+	for _, s := range l.seen.All() {
+		sources[s.source] = true
 	}
-	return n
+	return len(sources)
 }
 
 // List returns the keys of a range as the attempt sees them, that is, with its own puts and
@@ -156,10 +172,7 @@ func (t *Tx) List(spec *ListSpec) (r Result, known bool, err error) {
 	if spec = spec.Clone(); spec.Range().Empty() {
 		return r, true, nil
 	}
-	for _, f := range t.lists.fetched {
-		if !f.begins(spec) {
-			continue
-		}
+	for _, f := range t.lists.sourcesFor(spec) {
 		if r, known, err = t.listFrom(f, spec); known || err != nil {
 			break
 		}
@@ -200,34 +213,15 @@ func (t *Tx) listFrom(f *fetchedRange, spec *ListSpec) (r Result, known bool, er
 	return r, true, nil
 }
 
-// keysAdded returns by how much the attempt's writes change the number of keys in a part of f.
-func (t *Tx) keysAdded(f *fetchedRange, keys kvop.Range) (added int) {
-	for _, k := range t.keys {
-		if len(k.writes) == 0 || !keys.Contains(k.key) {
-			continue
-		}
-		if k.countedIn != f {
-			k.countedIn = f
-			k.listed = len(f.within(kvop.Range{From: k.key, To: kvop.Successor(k.key)}))
-		}
-		added -= k.listed
-		if !k.deleted() {
-			added++
-		}
-	}
-	return added
-}
-
 // withOwnWrites returns the stored pairs of a range with the attempt's writes, in the order and the
 // form of a list.
 func (t *Tx) withOwnWrites(stored []Pair, keys kvop.Range, spec *ListSpec) []Pair {
 	var own []Pair
-	for _, k := range t.keys {
-		if len(k.writes) > 0 && !k.deleted() && keys.Contains(k.key) {
+	for _, k := range t.writtenIn(keys) {
+		if !k.deleted() {
 			own = append(own, Pair{Key: k.key, Value: k.value})
 		}
 	}
-	slices.SortFunc(own, func(a, b Pair) int { return bytes.Compare(a.Key, b.Key) })
 	pairs := slices.DeleteFunc(slices.Clone(stored), func(p Pair) bool {
 		k := t.byName[string(p.Key)]
 		return k != nil && len(k.writes) > 0
@@ -257,8 +251,8 @@ func (t *Tx) fetchFor(spec *ListSpec) *ListSpec {
 	keys := spec.Range()
 	if spec.Limit > 0 && spec.Limit < MaxTxnListKeys {
 		fetch.Limit = spec.Limit + 1
-		for _, k := range t.keys {
-			if k.deleted() && keys.Contains(k.key) {
+		for _, k := range t.writtenIn(keys) {
+			if k.deleted() {
 				fetch.Limit++
 			}
 		}
@@ -266,10 +260,8 @@ func (t *Tx) fetchFor(spec *ListSpec) *ListSpec {
 	if spec.MaxBytes > 0 && spec.MaxBytes < math.MaxInt/4 {
 		// The sizes of the additional pairs are not known, so each read doubles the previous one.
 		fetch.MaxBytes = 2 * spec.MaxBytes
-		for _, f := range t.lists.fetched {
-			if f.begins(spec) {
-				fetch.MaxBytes = max(fetch.MaxBytes, 2*pairBytes(f.within(keys)))
-			}
+		for _, f := range t.lists.sourcesFor(spec) {
+			fetch.MaxBytes = max(fetch.MaxBytes, 2*pairBytes(f.within(keys)))
 		}
 	}
 	return fetch

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/ordered"
 )
 
 const (
@@ -112,19 +114,19 @@ func (t *txnTurn) committed(items []Item) {
 		return
 	}
 	keys := keySet(items)
+	var prefixes ordered.Ranges
+	for i := range items {
+		if items[i].Kind == RequireRange {
+			prefix := items[i].keyRange().CommonPrefix()
+			prefixes.Set(string(prefix), string(kvop.PrefixRange(prefix).To), true)
+		}
+	}
 	t.claimed = slices.DeleteFunc(t.claimed, func(claimed Item) bool {
 		if claimed.Kind == RequireRange {
-			return commitsRange(items, &claimed)
+			// A range with the same or a shorter prefix reaches all partitions of the claimed one.
+			return prefixes.Contains(claimed.keyRange().CommonPrefix())
 		}
 		return keys[string(claimed.Key)]
-	})
-}
-
-// commitsRange reports whether the items of a commit reach all partitions of a claimed range.
-func commitsRange(items []Item, claimed *Item) bool {
-	prefix := claimed.keyRange().CommonPrefix()
-	return slices.ContainsFunc(items, func(it Item) bool {
-		return it.Kind == RequireRange && bytes.HasPrefix(prefix, it.keyRange().CommonPrefix())
 	})
 }
 

@@ -22,6 +22,10 @@ func (t *Tx) Usage() TxUsage {
 func (t *Tx) update(k *txKey, value []byte, writes []Item) {
 	t.usage.Bytes += len(value) - len(k.value)
 	t.usage.Writes += len(writes) - len(k.writes)
+	if t.written != nil {
+		t.written.remove(k)
+		defer t.written.add(k)
+	}
 	k.value = value
 	k.writes = writes
 }

@@ -1,8 +1,7 @@
 package reserve
 
 import (
-	"slices"
-
+	"github.com/holdfastdb/holdfast/kv/ordered"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -24,10 +23,6 @@ func (s *Span) isRange() bool { return len(s.Keys) == 0 }
 
 func (s *Span) contains(key string) bool { return s.From <= key && (s.To == "" || key < s.To) }
 
-func (s *Span) overlaps(o *Span) bool {
-	return (s.To == "" || o.From < s.To) && (o.To == "" || s.From < o.To)
-}
-
 // size estimates the memory of the span.
 func (s *Span) size() int {
 	const perKey = 64
@@ -40,22 +35,25 @@ func (s *Span) size() int {
 
 // index finds the reservations that cover a key or a range of one partition.
 type index struct {
-	keys   map[string]*reservation
-	ranges []*claim
+	keys map[string]*reservation
+	// sorted has the keys of keys.
+	sorted ordered.Keys
+	ranges ordered.RangeList[*claim]
 }
 
-func (x *index) empty() bool { return len(x.keys)+len(x.ranges) == 0 }
+func (x *index) empty() bool { return len(x.keys) == 0 && x.ranges.Empty() }
 
 func (x *index) addKey(key string, owner *reservation) {
 	if x.keys == nil {
 		x.keys = map[string]*reservation{}
 	}
 	x.keys[key] = owner
+	x.sorted.Set(key, true)
 }
 
 func (x *index) add(c *claim) {
 	if c.isRange() {
-		x.ranges = append(x.ranges, c)
+		x.ranges.Add(c.From, c.To, c)
 	}
 	for _, key := range c.Keys {
 		x.addKey(key, c.owner)
@@ -63,18 +61,18 @@ func (x *index) add(c *claim) {
 }
 
 func (x *index) remove(c *claim) {
-	if at := slices.Index(x.ranges, c); at >= 0 {
-		x.ranges = slices.Delete(x.ranges, at, at+1)
+	if c.isRange() {
+		x.ranges.DeleteFunc(c.From, c.To, func(o *claim) bool { return o == c })
 	}
 	for _, key := range c.Keys {
 		delete(x.keys, key)
+		x.sorted.Set(key, false)
 	}
 }
 
 func (x *index) clear() {
 	clear(x.keys)
-	clear(x.ranges)
-	x.ranges = x.ranges[:0]
+	*x = index{keys: x.keys}
 }
 
 // ownerOf returns a reservation other than self that covers the key, or nil. self may be nil.
@@ -82,8 +80,8 @@ func (x *index) ownerOf(key []byte, self *reservation) *reservation {
 	if r := x.keys[string(key)]; r != nil && r != self {
 		return r
 	}
-	for _, c := range x.ranges {
-		if c.owner != self && c.contains(string(key)) {
+	for _, c := range x.ranges.Containing(key) {
+		if c.owner != self {
 			return c.owner
 		}
 	}
@@ -93,24 +91,21 @@ func (x *index) ownerOf(key []byte, self *reservation) *reservation {
 // conflictWith returns another reservation that covers a part of the claim, or nil.
 func (x *index) conflictWith(c *claim) (other *reservation) {
 	for _, key := range c.Keys {
-		if r := x.keys[key]; r != nil && r != c.owner {
+		if r := x.ownerOf([]byte(key), c.owner); r != nil {
 			return r
-		}
-	}
-	for _, o := range x.ranges {
-		if o.owner == c.owner {
-			continue
-		}
-		if c.isRange() && !(c.Shared && o.Shared) && c.overlaps(&o.Span) || slices.ContainsFunc(c.Keys, o.contains) {
-			return o.owner
 		}
 	}
 	if !c.isRange() {
 		return nil
 	}
-	// The oldest is chosen, so that the order of the map has no effect.
-	for key, r := range x.keys {
-		if r != c.owner && c.contains(key) && (other == nil || r.olderThan(other)) {
+	for _, o := range x.ranges.Overlapping(c.From, c.To) {
+		if o.owner != c.owner && !(c.Shared && o.Shared) {
+			return o.owner
+		}
+	}
+	// The oldest holder is chosen, since the claim may revoke only a younger one.
+	for key := range x.sorted.All(c.From, c.To) {
+		if r := x.keys[key]; r != c.owner && (other == nil || r.olderThan(other)) {
 			other = r
 		}
 	}

@@ -6,9 +6,9 @@ oracles: [serializability, model]
 edits:
   - package: kv/client/core
     func: txLists.conditions
-    old: 'for _, s := range l.seen {'
+    old: 'for _, s := range l.seen.All() {'
     new: |
-      for _, s := range l.seen {
+      for _, s := range l.seen.All() {
         if len(s.source.within(s.keys)) == 0 {
           continue
         }
