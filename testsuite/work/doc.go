@@ -1,10 +1,12 @@
 // Package work checks that the work of requests and log entries grows about linearly with what they
 // touch (MACH-31, ETCD-6).
 //
-// The test counts work instead of timing it. It compiles the state machines again, with a counter
-// in every loop and function, so new code is covered without any effort. It then runs random
-// combinations of operations at two sizes, and compares the counts.
+// The tests count work instead of timing it. They compile the state machines, the front ends and
+// the client again, with a counter in every loop and function, so new code is covered without any
+// effort. They then run random combinations of operations at two sizes, and compare the counts.
 package work
 
+import "sync/atomic"
+
 // Steps counts the iterations and calls of the instrumented packages.
-var Steps int
+var Steps atomic.Int64

@@ -3,6 +3,7 @@ package work_test
 import (
 	"cmp"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -18,12 +19,16 @@ import (
 )
 
 // counted matches the files whose work is counted, below kv.
-var counted = []string{"keyspace/*.go", "machine/*.go", "ordered/*.go", "client/core/tx*.go"}
+var counted = []string{
+	"keyspace/*.go", "machine/*.go", "ordered/*.go", "kvop/*.go", "txn/*.go", "txn/reserve/*.go", "node/front/*.go",
+	"client/*.go", "client/core/*.go", "service/*.go", "grpcio/store/*.go", "redis/*.go", "lua/*.go", "etcd/*.go",
+}
 
 // instrumentedVariable is set in the process that has the counters.
 const instrumentedVariable = "HOLDFAST_INSTRUMENTED"
 
-// runInstrumented runs the calling test in a program that counts its steps.
+// runInstrumented runs the calling test in a program that counts its steps. It passes on a choice
+// of subtests.
 func runInstrumented(t *testing.T) {
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	if planted := os.Getenv("HOLDFAST_MUTANT_OVERLAY"); planted != "" {
@@ -51,7 +56,8 @@ func runInstrumented(t *testing.T) {
 	require.NoError(t, err)
 	list := filepath.Join(dir, "overlay.json")
 	require.NoError(t, os.WriteFile(list, text, 0o600))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-failfast", "-vet=off", "-overlay", list, "-run", t.Name())
+	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-failfast", "-vet=off", "-overlay", list, "-run", t.Name()+"/"+subtests)
 	cmd.Env = append(os.Environ(), instrumentedVariable+"=1")
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -82,7 +88,7 @@ func instrument(t *testing.T, file string) []byte {
 	}
 	slices.Sort(braces)
 	for _, at := range slices.Backward(braces) {
-		insert(at+1, "countedWork.Steps++;")
+		insert(at+1, "countedWork.Steps.Add(1);")
 	}
 	if len(braces) > 0 {
 		insert(parsed.Name.End(), `; import countedWork "github.com/holdfastdb/holdfast/testsuite/work"`)

@@ -27,15 +27,21 @@ const (
 )
 
 func TestWorkGrowsLinearly(t *testing.T) {
-	seeds := uint64(60)
+	requireLinear(t, 60, map[string]func(*run){
+		"keyspace": onMachine(keyspaceEntries), "native": onMachine(nativeEntries), "client": onMachine(clientTransaction),
+	})
+}
+
+// requireLinear runs each scenario with several seeds, and each seed at two sizes.
+func requireLinear(t *testing.T, seeds uint64, scenarios map[string]func(*run)) {
 	if os.Getenv("HOLDFAST_LONG") != "" {
-		seeds = 2000
+		seeds *= 30
 	}
 	if os.Getenv(instrumentedVariable) == "" {
 		runInstrumented(t)
 		return
 	}
-	for name, scenario := range map[string]func(*run){"keyspace": keyspaceEntries, "native": nativeEntries, "client": clientTransaction} {
+	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			worst := 0.0
 			for seed := range seeds {
@@ -60,21 +66,28 @@ type run struct {
 	// batch has the entries that are not applied yet.
 	batch []raft.Entry
 	drawn []string
-	steps int
+	steps int64
 }
 
 func measure(t *testing.T, scenario func(*run), seed uint64, n int) *run {
-	engine, err := memory.Open(storage.Files(vfs.NewMem()), "engine", memory.Options{})
-	require.NoError(t, err)
 	r := &run{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, n: n}
-	r.machine, err = machine.Open(1, 1<<32|1, countingEngine{engine}, machine.DefaultLimits())
-	require.NoError(t, err)
-	r.add(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 1})
 	scenario(r)
-	r.apply()
-	r.steps = work.Steps
 	require.Positive(t, r.steps)
 	return r
+}
+
+// onMachine gives a scenario a state machine, and applies the entries that it has added.
+func onMachine(scenario func(*run)) func(*run) {
+	return func(r *run) {
+		engine, err := memory.Open(storage.Files(vfs.NewMem()), "engine", memory.Options{})
+		require.NoError(r.t, err)
+		r.machine, err = machine.Open(1, 1<<32|1, countingEngine{engine}, machine.DefaultLimits())
+		require.NoError(r.t, err)
+		r.add(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 1})
+		scenario(r)
+		r.apply()
+		r.steps = work.Steps.Load()
+	}
 }
 
 // countingEngine counts the copying of values as work.
@@ -82,7 +95,7 @@ type countingEngine struct{ env.Engine }
 
 func (e countingEngine) Get(key []byte) ([]byte, bool, error) {
 	value, found, err := e.Engine.Get(key)
-	work.Steps += len(value) / 64
+	work.Steps.Add(int64(len(value) / 64))
 	return value, found, err
 }
 
@@ -108,7 +121,7 @@ func (r *run) apply() []machine.Result {
 // startCounting ends the preparation of a scenario.
 func (r *run) startCounting() {
 	r.apply()
-	work.Steps = 0
+	work.Steps.Store(0)
 }
 
 // draw picks one of the choices, and notes it for the report.
