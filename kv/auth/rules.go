@@ -19,7 +19,7 @@ var rules = buildRules(map[Permissions]string{
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
 		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end Request.scan_ttl Request.scan_keyspaces
 		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket Request.user
-		Request.timeout_ms Request.resent
+		Request.timeout_ms Request.resent Request.snapshot_pause_ms
 		Request.range RangeRead.from RangeRead.to RangeRead.partitions RangeRead.limit RangeRead.reverse
 		RangeRead.keys_only RangeRead.count_only RangeRead.cut RangeRead.after RangeRead.indexes
 		ListRequest.prefix ListRequest.from ListRequest.to ListRequest.limit ListRequest.reverse

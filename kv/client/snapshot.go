@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -47,8 +48,7 @@ type Snapshot struct {
 type SnapshotPart = core.SnapshotPart
 
 const (
-	// snapshotCall is the timeout of one request while a snapshot is taken. Nodes pause writes for
-	// at most a fifth of it.
+	// snapshotCall is the timeout of one request for a snapshot, in addition to any pause of writes.
 	snapshotCall = time.Second
 	// The mean backoff before another attempt starts at firstSnapshotPause, and doubles up to
 	// snapshotPause. The usual reason is that nodes let writes run for a few milliseconds after the
@@ -61,15 +61,17 @@ const (
 
 // Snapshot takes a cluster snapshot, which shows all keys as of a single point in time between the
 // call and its return. The cluster pauses writes meanwhile, for about two round trips and at most
-// 200 ms, so use List unless the keys are too many to hold in memory. Close the snapshot after use:
-// nodes have to retain its data, and keep at most 8 snapshots at a time.
+// 200 ms, or up to 2 s if it has turned out to be too slow for that. So use List unless the keys
+// are too many to hold in memory. Close the snapshot after use: nodes have to retain its data, and
+// keep at most 8 snapshots at a time.
 func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	s := &Snapshot{client: c}
 	s.closed, s.markClosed = context.WithCancel(context.Background())
+	limit := flow.UsualPause
 	for pause := firstSnapshotPause; ; pause = min(2*pause, snapshotPause) {
-		err := s.take(ctx)
+		pausedAt, err := s.take(ctx, limit)
 		if err == nil {
 			var keeping context.Context
 			keeping, s.stopKeepAlive = context.WithCancel(c.closing)
@@ -82,7 +84,11 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 		if errors.Is(err, ErrAccessDenied) || errors.Is(err, ErrInvalid) {
 			return nil, err
 		}
-		if !sleep.For(ctx, rand.N(2*pause)) {
+		var cooldown time.Duration
+		if !pausedAt.IsZero() {
+			limit, cooldown = flow.RetryPause(limit, time.Since(pausedAt))
+		}
+		if !sleep.For(ctx, cooldown+rand.N(2*pause)) {
 			return nil, snapshotError(core.ReasonDeadline, fmt.Errorf("cannot take a snapshot: %w (%w)", err, ctx.Err()))
 		}
 	}
@@ -92,11 +98,12 @@ func snapshotError(reason core.Reason, cause error) error {
 	return &Error{Outcome: Failed, Op: "snapshot", Cause: cause, reason: reason}
 }
 
-// take makes one attempt.
-func (s *Snapshot) take(ctx context.Context) error {
+// take makes one attempt, which may pause writes for limit. pausedAt is when it asked for that, if
+// it got so far.
+func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time.Time, _ error) {
 	table, err := s.askTable(ctx)
 	if err != nil {
-		return err
+		return pausedAt, err
 	}
 	s.id, s.table = rand.Uint64()|1, table
 	t := core.NewSnapshotCoordinator(s.id, table, s.client.cfg.Endpoints)
@@ -110,8 +117,12 @@ func (s *Snapshot) take(ctx context.Context) error {
 	invalid := false
 	for {
 		for _, call := range t.Calls() {
+			if call.Request.Kind == kvpb.RequestKind_SNAPSHOT_TAKE {
+				call.Request.SnapshotPauseMs = flow.TimeoutMs(limit)
+				pausedAt = time.Now()
+			}
 			go func() {
-				resp, err := s.do(ctx, call.Address, call.Request, snapshotCall)
+				resp, err := s.do(ctx, call.Address, call.Request, snapshotCall+limit)
 				replies <- reply{call, resp, err}
 			}()
 		}
@@ -119,13 +130,13 @@ func (s *Snapshot) take(ctx context.Context) error {
 			switch {
 			case failure == "":
 				s.parts = parts
-				return nil
+				return pausedAt, nil
 			case denied != nil:
-				return denied
+				return pausedAt, denied
 			case invalid:
-				return snapshotError(core.ReasonInvalid, errors.New(failure))
+				return pausedAt, snapshotError(core.ReasonInvalid, errors.New(failure))
 			}
-			return errors.New(failure)
+			return pausedAt, errors.New(failure)
 		}
 		a := <-replies // every call has a timeout
 		if dial.Refused(a.err) {

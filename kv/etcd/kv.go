@@ -83,7 +83,11 @@ func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPag
 	resp.Header = c.header(resp.Header.Revision)
 	resize(held, 0)
 	size := proto.Size(resp)
-	if !c.from.Conn.Enqueue(size) || !c.queue(size) {
+	if !c.from.Conn.Enqueue(size) {
+		c.cfg.Service.NoteCongested()
+		return nil, errOverloaded
+	}
+	if !c.queue(size) {
 		return nil, errOverloaded
 	}
 	return resp, nil

@@ -1,6 +1,7 @@
 // Package flow bounds queues by time. A Window limits the work that has been started, which nothing
 // can overtake or cancel any more. The rest waits in a queue, and a Shedder decides which of those
 // requests are no longer worth starting. Both are deterministic, and take the time as an argument.
+// The package also limits the time for which a cluster snapshot holds up writes.
 //
 // Invariants:
 //
@@ -13,4 +14,6 @@
 //	       far as the load causes it.
 //	FLOW-4 A Backlog sheds no response unless one would miss its deadline at the rate that the
 //	       connection has had while it was busy.
+//	FLOW-5 A client asks for a longer pause of writes only after a shorter one has run out, and a
+//	       node grants at most MaxPause.
 package flow

@@ -175,6 +175,9 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		}
 		return service.Result{Code: resp.Code, Bytes: contentBytes(resp)}
 	})
+	if err == service.ErrCongested && k.cfg.Service != nil {
+		k.cfg.Service.NoteCongested()
+	}
 	if err != nil {
 		return failed(req.Id, err)
 	}

@@ -20,16 +20,17 @@ type Kind struct{ State, Cause string }
 
 // These are the kinds of problems.
 var (
-	DiskStalled     = Kind{Stalled, "disk"}
-	EngineStalled   = Kind{Stalled, "engine"}
-	DiskSlow        = Kind{Slow, "disk"}
-	NetworkSlow     = Kind{Slow, "network"}
-	TooManyWrites   = Kind{Overloaded, "writes"}
-	TooManyReads    = Kind{Overloaded, "reads"}
-	TooManyRequests = Kind{Overloaded, "requests"}
+	DiskStalled      = Kind{Stalled, "disk"}
+	EngineStalled    = Kind{Stalled, "engine"}
+	DiskSlow         = Kind{Slow, "disk"}
+	NetworkSlow      = Kind{Slow, "network"}
+	TooManyWrites    = Kind{Overloaded, "writes"}
+	TooManyReads     = Kind{Overloaded, "reads"}
+	TooManyRequests  = Kind{Overloaded, "requests"}
+	TooManyResponses = Kind{Overloaded, "network"}
 
 	// Kinds lists them all.
-	Kinds = []Kind{DiskStalled, EngineStalled, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests}
+	Kinds = []Kind{DiskStalled, EngineStalled, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
 )
 
 // Problem returns a problem of this kind with a formatted message.

@@ -239,9 +239,9 @@ const (
 	RequestKind_SCAN RequestKind = 6
 	// TABLE returns the node's routing table, of all partitions.
 	RequestKind_TABLE RequestKind = 7
-	// SNAPSHOT_TAKE pauses the writes of a partition, for at most 200 ms, and keeps its state under
-	// the ID in snapshot. SNAPSHOT_CONFIRM, which the client sends once all partitions have
-	// responded, resumes the writes. If it succeeds in all partitions, the kept states form a
+	// SNAPSHOT_TAKE pauses the writes of a partition, for at most snapshot_pause_ms, and keeps its
+	// state under the ID in snapshot. SNAPSHOT_CONFIRM, which the client sends once all partitions
+	// have responded, resumes the writes. If it succeeds in all partitions, the kept states form a
 	// point-in-time snapshot of the cluster. Only leaders serve these requests.
 	RequestKind_SNAPSHOT_TAKE    RequestKind = 8
 	RequestKind_SNAPSHOT_CONFIRM RequestKind = 9
@@ -1191,6 +1191,9 @@ type Request struct {
 	ClusterId uint64 `protobuf:"varint,13,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// snapshot is the ID of a cluster snapshot. The client chooses it at random.
 	Snapshot uint64 `protobuf:"fixed64,14,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	// snapshot_pause_ms, for SNAPSHOT_TAKE, is how long writes may pause. Nodes allow at least 200 ms
+	// and at most 2 s. Older nodes always allow 200 ms.
+	SnapshotPauseMs uint32 `protobuf:"varint,23,opt,name=snapshot_pause_ms,json=snapshotPauseMs,proto3" json:"snapshot_pause_ms,omitempty"`
 	// The next three fields are for SNAPSHOT_SCAN. scan_backward reads in descending order. Keys
 	// whose version is at most scan_since are returned without their values. snapshot_end releases
 	// the snapshot after this page.
@@ -1382,6 +1385,13 @@ func (x *Request) GetClusterId() uint64 {
 func (x *Request) GetSnapshot() uint64 {
 	if x != nil {
 		return x.Snapshot
+	}
+	return 0
+}
+
+func (x *Request) GetSnapshotPauseMs() uint32 {
+	if x != nil {
+		return x.SnapshotPauseMs
 	}
 	return 0
 }
@@ -4780,8 +4790,8 @@ type NodeProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// state is "stalled", "slow" or "overloaded".
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// cause is "disk", "engine" or "network" for the first two, and "writes", "reads" or "requests"
-	// for an overload.
+	// cause is "disk", "engine" or "network" for the first two, and "writes", "reads", "requests"
+	// or "network" for an overload.
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// message describes the problem to an operator.
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -7209,7 +7219,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\x12\x14\n" +
-	"\x05count\x18\x06 \x01(\x04R\x05count\"\xf0\t\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\"\x9c\n" +
+	"\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -7229,7 +7240,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"scan_limit\x18\f \x01(\rR\tscanLimit\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\r \x01(\x04R\tclusterId\x12\x1a\n" +
-	"\bsnapshot\x18\x0e \x01(\x06R\bsnapshot\x12#\n" +
+	"\bsnapshot\x18\x0e \x01(\x06R\bsnapshot\x12*\n" +
+	"\x11snapshot_pause_ms\x18\x17 \x01(\rR\x0fsnapshotPauseMs\x12#\n" +
 	"\rscan_backward\x18\x0f \x01(\bR\fscanBackward\x12\x1d\n" +
 	"\n" +
 	"scan_since\x18\x10 \x01(\x04R\tscanSince\x12!\n" +

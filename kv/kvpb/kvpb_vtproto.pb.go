@@ -457,6 +457,13 @@ func (m *Request) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xf2
 		}
 	}
+	if m.SnapshotPauseMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SnapshotPauseMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.VersionFloor != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.VersionFloor))
 		i--
@@ -2303,6 +2310,9 @@ func (m *Request) SizeVT() (n int) {
 	if m.VersionFloor != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.VersionFloor))
 	}
+	if m.SnapshotPauseMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.SnapshotPauseMs))
+	}
 	if len(m.WatchKeys) > 0 {
 		for _, b := range m.WatchKeys {
 			l = len(b)
@@ -4096,6 +4106,25 @@ func (m *Request) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.VersionFloor |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SnapshotPauseMs", wireType)
+			}
+			m.SnapshotPauseMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SnapshotPauseMs |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -95,6 +95,9 @@ func (n *Node) CutOff() bool { return n.control.Isolation.CutOff() }
 // NoteRejectedCalls makes the node report an overload that only its shell has seen.
 func (n *Node) NoteRejectedCalls() { n.front.NoteRejectedCalls() }
 
+// NoteShedResponses makes the node report that connections to its clients are overloaded.
+func (n *Node) NoteShedResponses() { n.front.NoteShedResponses() }
+
 // Rejoining reports whether the node lost its data and is not yet a member again (NODE-7).
 func (n *Node) Rejoining() bool { return n.control.Rejoiner.Rejoining() }
 

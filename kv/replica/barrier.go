@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -42,17 +43,9 @@ type pause struct {
 	view Reader
 }
 
-const (
-	// maxPause bounds how long writes wait.
-	maxPause = 200 * time.Millisecond
-	// cooldownFactor is how many times longer than a pause writes then run undisturbed. So cluster
-	// snapshots pause writes for at most a fifth of the time.
-	cooldownFactor = 4
-)
-
-// View pauses writes for a cluster snapshot, and lets v read the state once all commands in the log
-// are applied.
-func (b *Barrier) View(now env.Instant, snapshot uint64, v Reader) {
+// View pauses writes for a cluster snapshot, at most for limit, and lets v read the state once all
+// commands in the log are applied.
+func (b *Barrier) View(now env.Instant, snapshot uint64, limit time.Duration, v Reader) {
 	switch {
 	case b.stopped:
 		v.ReadDropped(Stopped)
@@ -62,7 +55,7 @@ func (b *Barrier) View(now env.Instant, snapshot uint64, v Reader) {
 		v.ReadDropped(Overloaded)
 	default:
 		b.pause = pause{
-			snapshot: snapshot, since: now, until: now.Add(maxPause), term: b.raft.Term(), lastIndex: b.raft.LastIndex(), view: v,
+			snapshot: snapshot, since: now, until: now.Add(limit), term: b.raft.Term(), lastIndex: b.raft.LastIndex(), view: v,
 		}
 	}
 }
@@ -124,7 +117,7 @@ func (b *Barrier) lift() {
 		return
 	}
 	view := b.view
-	b.cooldownUntil = b.now.Add(cooldownFactor * b.now.Sub(b.since))
+	b.cooldownUntil = b.now.Add(flow.Cooldown(b.now.Sub(b.since)))
 	b.pause = pause{until: env.Never}
 	if view != nil {
 		view.ReadDropped(BarrierLifted)

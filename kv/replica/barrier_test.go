@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/flow"
 )
 
 // Goal: a leader confirms its view for a cluster snapshot only while it leads (REP-18). Method:
@@ -18,7 +20,7 @@ func TestDeposedLeaderCannotConfirmItsView(t *testing.T) {
 	require.True(t, old.leads())
 	for _, h := range []*testNode{old, leader} {
 		view, confirmed := h.reader("k"), h.reader("k")
-		h.r.Barrier().View(g.now, 7, view)
+		h.r.Barrier().View(g.now, 7, flow.UsualPause, view)
 		h.finishTurn()
 		require.Equal(t, h == leader, view.value.Found)
 		require.NotZero(t, view.doneAt)

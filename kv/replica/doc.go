@@ -65,7 +65,7 @@
 //	REP-17 Only a follower delays committed entries to apply them in a batch, for at most
 //	       ApplyDelay, and never while reads are pending.
 //	REP-18 While the write barrier is in place, a leader proposes no commands except those that
-//	       resolve transactions, and the barrier is lifted after at most maxPause. The view contains
+//	       resolve transactions, and the barrier is lifted when its limit is over. The view contains
 //	       all commands that were in the leader's log. Confirm succeeds only if, at some time after
 //	       the call, this replica still leads in the same term with the same barrier in place.
 //	REP-19 A watch receives each change after its position once and in log order, or learns that

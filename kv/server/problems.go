@@ -38,6 +38,9 @@ func (w *problemWatch) poll() {
 	if s.service.TakeOverloaded() {
 		s.node.NoteRejectedCalls()
 	}
+	if s.service.TakeCongested() {
+		s.node.NoteShedResponses()
+	}
 	problems := s.node.Problems()
 	stall := ""
 	for _, kind := range health.Kinds {

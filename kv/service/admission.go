@@ -27,8 +27,8 @@ var (
 	ErrOverloaded = Errorf(Overloaded, "too much data in flight on this node: retry later")
 	// ErrResultDropped means that there is no memory for the result of a write.
 	ErrResultDropped = Errorf(Unknown, "too much data in flight on this node to return the result")
-
-	errSlowConnection = Errorf(Overloaded, "the connection is too busy to deliver the response in time: read less, or retry later")
+	// ErrCongested means that the response to a read would wait in its connection for too long.
+	ErrCongested = Errorf(Overloaded, "the connection is too busy to deliver the response in time: read less, or retry later")
 )
 
 // Admission applies the limits of one front end to its requests, and counts them (GRPC-10).
@@ -126,7 +126,7 @@ func (a *Admission) run(ctx context.Context, conn Conn, req Request, execute fun
 		return res.Code, nil
 	}
 	if readOnly && !conn.Enqueue(res.Bytes) {
-		return 0, errSlowConnection
+		return 0, ErrCongested
 	}
 	conn.AddUnsent(res.Bytes)
 	return res.Code, nil

@@ -97,6 +97,9 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 		failure.CutOff = errors.Is(cause, ErrCutOff)
 		return Result{Code: failure.ResponseCode()}
 	})
+	if replaced == ErrCongested {
+		s.NoteCongested()
+	}
 	switch {
 	case replaced != nil:
 		return replaced

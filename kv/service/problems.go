@@ -4,7 +4,7 @@ import "sync/atomic"
 
 // problems is what the front ends and the node tell each other about their state.
 type problems struct {
-	overloaded atomic.Bool
+	overloaded, congested atomic.Bool
 	// stall holds a string.
 	stall atomic.Value
 }
@@ -15,6 +15,12 @@ func (p *problems) NoteOverloaded() { p.overloaded.Store(true) }
 
 // TakeOverloaded reports whether NoteOverloaded was called since the last call.
 func (p *problems) TakeOverloaded() bool { return p.overloaded.Swap(false) }
+
+// NoteCongested records that a response was shed because its connection would deliver it too late.
+func (p *problems) NoteCongested() { p.congested.Store(true) }
+
+// TakeCongested reports whether NoteCongested was called since the last call.
+func (p *problems) TakeCongested() bool { return p.congested.Swap(false) }
 
 // SetStall records why the node is stalled, or "" if it is not.
 func (p *problems) SetStall(why string) { p.stall.Store(why) }

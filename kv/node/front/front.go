@@ -97,8 +97,8 @@ type Front struct {
 	ranges              rangeReads
 	watches             watches
 	keyspaceWaits       keyspaceWaits
-	// callsRejectedUntil is until when NoteRejectedCalls makes the node report an overload.
-	callsRejectedUntil env.Instant
+	// NoteRejectedCalls and NoteShedResponses make the node report an overload until these times.
+	callsRejectedUntil, responsesShedUntil env.Instant
 	// Transactions is a component of the node in its own right, since it exchanges messages with
 	// other nodes.
 	Transactions *Transactions

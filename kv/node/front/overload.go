@@ -65,11 +65,17 @@ func (f *Front) Problems() []*kvpb.NodeProblem {
 	if len(problems) == 0 && now < f.callsRejectedUntil {
 		problems = append(problems, health.TooManyRequests.Problem("its clients send more requests than the cluster completes within their deadlines"))
 	}
+	if now < f.responsesShedUntil {
+		problems = append(problems, health.TooManyResponses.Problem("a client reads more than its connection delivers within the deadlines"))
+	}
 	return problems
 }
 
 // NoteRejectedCalls records that the node's own client has shed calls.
 func (f *Front) NoteRejectedCalls() { f.callsRejectedUntil = f.Host.Now().Add(overloadedFor) }
+
+// NoteShedResponses records that the shell has shed responses which would have arrived too late.
+func (f *Front) NoteShedResponses() { f.responsesShedUntil = f.Host.Now().Add(overloadedFor) }
 
 // Congested reports whether requests wait for their turn, or large writes fill the links.
 func (f *Front) Congested() bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -27,7 +28,7 @@ const (
 	// unconfirmedTimeout is how long a node keeps a view that has not been confirmed. A
 	// confirmation can only succeed while writes are paused, and clients that fail repeatedly would
 	// otherwise use up all slots.
-	unconfirmedTimeout = time.Second
+	unconfirmedTimeout = flow.MaxPause
 )
 
 // snapshots holds the node's parts of cluster snapshots, which clients read page by page. A view
@@ -67,7 +68,8 @@ func (f *Front) takeSnapshot(q *request) {
 		q.rejectOverloaded()
 		return
 	}
-	q.use().Barrier().View(f.Host.Now(), q.req.Snapshot, &takeRequest{request: q, snapshots: s})
+	pause := flow.GrantPause(q.req.SnapshotPauseMs)
+	q.use().Barrier().View(f.Host.Now(), q.req.Snapshot, pause, &takeRequest{request: q, snapshots: s})
 }
 
 // takeRequest takes the view of a partition.
