@@ -15,4 +15,6 @@
 //	         faster, so nothing moves if all nodes are slow.
 //	HEALTH-3 A node that was stalled or slow keeps reporting that to its peers for a probation, in
 //	         which they offer it no leadership.
+//	HEALTH-4 A node that has restarted is offered no leadership while it replays its log. It may have
+//	         all entries by then, but could serve no request.
 package health

@@ -92,3 +92,16 @@ func TestSlowNodeGivesWayAndReturnsAfterItsProbation(t *testing.T) {
 	p.run(time.Minute, ms, ms)
 	require.Equal(t, probes, p.probes, "healthy nodes send no probes")
 }
+
+// HEALTH-4.
+func TestReplayingNodeGetsNoLeadershipUntilItHasFinished(t *testing.T) {
+	p := newPair()
+	for range 100 {
+		p.monitors[0].SetReplaying(true)
+		p.run(100*ms, ms, ms)
+		require.True(t, p.monitors[1].MuchSlower(0))
+	}
+	p.monitors[0].SetReplaying(false)
+	p.run(2*probeInterval, ms, ms)
+	require.False(t, p.monitors[1].MuchSlower(0))
+}

@@ -41,6 +41,7 @@ type Monitor struct {
 	// reported is the delay that probes carry, at least until reportUntil.
 	reported    time.Duration
 	reportUntil env.Instant
+	replaying   bool
 
 	peers
 }
@@ -104,6 +105,22 @@ func (m *Monitor) report(delay, hold time.Duration) {
 		m.reported = delay
 		m.reportUntil = m.now.Add(hold)
 	}
+}
+
+// SetReplaying records whether the node is still applying the log that it had when it started.
+func (m *Monitor) SetReplaying(replaying bool) {
+	if replaying || m.replaying {
+		m.probeFor(freshFor) // the peers must also learn of the end
+	}
+	m.replaying = replaying
+}
+
+// announced returns the delay that probes carry (HEALTH-4).
+func (m *Monitor) announced() time.Duration {
+	if m.replaying {
+		return stalledDelay
+	}
+	return m.reported
 }
 
 // delay is the time that this node's disk and links add to a write that it leads.

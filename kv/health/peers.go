@@ -66,7 +66,7 @@ func (m *Monitor) ProbeAt() env.Instant {
 func (m *Monitor) NextProbe() Probe {
 	m.nextProbe = m.now.Add(probeInterval)
 	m.measureLinks()
-	return Probe{Sent: m.now, Delay: m.reported}
+	return Probe{Sent: m.now, Delay: m.announced()}
 }
 
 // Receive handles a peer's probe, and returns the response to send unless the probe is one.
@@ -90,7 +90,7 @@ func (m *Monitor) Receive(now env.Instant, from env.NodeID, probe Probe) Probe {
 		m.SuspectLinks()
 	}
 	m.measureLinks()
-	return Probe{Response: true, Sent: probe.Sent, Delay: m.reported}
+	return Probe{Response: true, Sent: probe.Sent, Delay: m.announced()}
 }
 
 // measureLinks forgets the silent peers, and computes roundTrip from the others.

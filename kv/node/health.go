@@ -30,6 +30,8 @@ type healthCheck struct {
 	// congested reports whether requests wait for their turn.
 	congested func() bool
 	nextCheck env.Instant
+	// replayed is set once no replica is replaying its log any more.
+	replayed bool
 }
 
 // turn updates the judgment, sends the probes that are due, and returns when the next ones are.
@@ -42,6 +44,10 @@ func (h *healthCheck) turn(now env.Instant) env.Instant {
 	m.Update(now, h.applies.stuckFor(now))
 	if m.Stalled() != stalled {
 		h.touchAll()
+	}
+	if !h.replayed {
+		h.replayed = !h.anyReplaying(now)
+		m.SetReplaying(!h.replayed)
 	}
 	if min(m.DiskProbeAt(), m.ProbeAt()) == env.Never {
 		h.nextCheck = now.Add(checkHealthEvery)
@@ -58,6 +64,13 @@ func (h *healthCheck) turn(now env.Instant) env.Instant {
 		return m.ProbeAt()
 	}
 	return min(m.DiskProbeAt(), m.ProbeAt())
+}
+
+func (h *healthCheck) anyReplaying(now env.Instant) (replaying bool) {
+	for r := range h.groups.All() {
+		replaying = r.Replaying(now) || replaying
+	}
+	return replaying
 }
 
 // touchAll gives every replica a turn, so that the idle ones act on the judgment too.

@@ -63,6 +63,7 @@ type Replica struct {
 	fetched  []raft.Entry
 
 	applyDelay applyDelay
+	replay     replay
 	freshness  freshness
 	barrier    Barrier
 	pinned     PinnedReads
@@ -105,6 +106,7 @@ func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, 
 	r.health = node.Health()
 	r.job.replica = r
 	r.connectParts(restored.Tail)
+	r.beginReplay(now)
 	if err := r.receiver.adoptLeftover(m); err != nil {
 		return nil, err
 	}

@@ -64,8 +64,7 @@ func (d *driver) startOracles() {
 	if d.Disturbance == hungDisk {
 		d.at(d.recoveredAt()-hangNoticedWithin, d.expectResignation)
 	}
-	// Leaders that have inherited the victim's share of a high load have next to no capacity left.
-	if d.Disturbance == outage && (d.Percent < 50 || !d.run.Plan.Sharded() || d.Calls == keyspacePuts) {
+	if d.Disturbance == outage {
 		d.at(d.recoveredAt(), d.expectCatchUp)
 	}
 	d.at(d.judgeAt(), d.judge)
@@ -86,6 +85,10 @@ func (d *driver) judge() {
 		}
 	default:
 		d.require("recovery", d.judgedCalls(), 90, d.Timeout)
+	}
+	// The other nodes can carry a low load, so the victim's return must not interrupt them.
+	if d.Disturbance == outage && d.Percent < 50 {
+		d.require("recovery/return", d.begunIn(disturbAt+d.Length, d.recoveredAt()), 90, d.Timeout)
 	}
 	if d.fits() {
 		d.count("bursts that fit their deadlines", 1)
@@ -134,7 +137,6 @@ func (d *driver) checkGoodput() {
 	warmUp := d.Timeout
 	if d.Delay > 0 {
 		warmUp = d.adaptTime()
-		percent = 50 // the capacity was measured while the disks were fast
 	}
 	possible := int((d.Length - warmUp) / d.perCall)
 	completed := d.completedIn(disturbAt+warmUp, d.now())
