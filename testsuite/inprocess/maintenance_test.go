@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -23,33 +24,67 @@ var maintenanceTasks = map[string]func(*loadTrial, context.Context) error{
 // overloadWithMaintenance requires that a task finishes although the overload lasts.
 func (l *loadTrial) overloadWithMaintenance() error {
 	l.offerFor(l.timeout, 300)
-	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- maintenanceTasks[l.task](l, ctx) }()
-	for second := 0; len(done) == 0; second++ {
-		percent := 300
-		if l.task == "join" && second >= 5 {
-			percent = 60 // a new replica catches up only with the capacity that the clients leave
-		}
-		l.offerFor(time.Second, percent)
-	}
-	if err := <-done; err != nil {
-		return fmt.Errorf("%s: %w", l.task, err)
+	if err := l.maintain(l.task, 300); err != nil {
+		return err
 	}
 	return l.requireRecovery()
 }
 
+// maintain offers a percentage of the capacity until a task has ended.
+func (l *loadTrial) maintain(task string, percent int) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- maintenanceTasks[task](l, ctx) }()
+	for began := time.Now(); len(done) == 0; {
+		if l.relieved && time.Since(began) >= 5*time.Second {
+			percent = 60
+		}
+		l.offerFor(time.Second, percent)
+	}
+	if err := <-done; err != nil {
+		return fmt.Errorf("%s: %w", task, err)
+	}
+	return nil
+}
+
+// dialForBackups returns a client with the timeout of the commands backup and restore.
+func dialForBackups(ctx context.Context, operator *Client) (*client.Client, error) {
+	cfg := operator.Config()
+	cfg.RequestTimeout = time.Minute
+	return client.Dial(ctx, cfg)
+}
+
 // backUp reads a snapshot of all partitions.
 func (l *loadTrial) backUp(ctx context.Context) error {
-	c, err := client.Dial(ctx, l.run.Operator.Config())
+	c, err := dialForBackups(ctx, l.run.Operator)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	if l.interruptedBackup {
+		if err := l.abandonSnapshot(ctx); err != nil {
+			return err
+		}
+	}
 	keys, err := countInSnapshot(ctx, c)
 	if err == nil && keys == 0 {
 		return errors.New("the snapshot is empty")
+	}
+	return err
+}
+
+// abandonSnapshot asks for an endless pause of one partition, and never ends it.
+func (l *loadTrial) abandonSnapshot(ctx context.Context) error {
+	conn, err := l.run.Operator.DialGRPC(l.run.Cluster.Leader(1))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	take := &kvpb.Request{Kind: kvpb.RequestKind_SNAPSHOT_TAKE, Partition: 1, Snapshot: 1, SnapshotPauseMs: math.MaxUint32}
+	resp, err := kvpb.NewKVClient(conn).Do(ctx, take)
+	if err == nil && resp.Code != kvpb.Code_OK {
+		return fmt.Errorf("pausing partition 1: %s", resp.Message)
 	}
 	return err
 }
@@ -104,7 +139,7 @@ func (l *loadTrial) restore(ctx context.Context) error {
 		}
 		defer n.Stop()
 	}
-	c, err := client.Dial(ctx, cluster.NewClient(secure.Operator, "operator").Config())
+	c, err := dialForBackups(ctx, cluster.NewClient(secure.Operator, "operator"))
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,8 @@ type loadedFrontEnd struct {
 	get func(ctx context.Context, key []byte) error
 	// checkLease returns an error if the lease has been lost.
 	checkLease func() error
+	// shedsItself is set if the client fails the calls that it could not send in time.
+	shedsItself bool
 }
 
 // frontEndDialer returns a client of a node, which is closed when ctx ends.
@@ -51,7 +53,7 @@ func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = c.Close() })
-	lock, err := c.Lock(ctx, "load", client.LockOptions{TTL: loadedLeaseTTL})
+	lock, err := c.Lock(ctx, fmt.Sprint("load ", time.Now().UnixNano()), client.LockOptions{TTL: loadedLeaseTTL})
 	return &loadedFrontEnd{
 		put: func(ctx context.Context, key, value []byte) error {
 			_, err := c.Put(ctx, key, value)
@@ -61,7 +63,8 @@ func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd
 			_, err := c.Get(ctx, key)
 			return err
 		},
-		checkLease: lock.Err,
+		checkLease:  lock.Err,
+		shedsItself: true,
 	}, err
 }
 
@@ -91,6 +94,8 @@ func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, e
 		}),
 	}, nil
 }
+
+const loadedKeyspace = "load"
 
 func loadedKeyspaceAddress(n *Node) string { return netip.AddrPortFrom(n.ip, etcdPort+1).String() }
 

@@ -131,9 +131,6 @@ func (t *Trial) drawFault(p *plan.Plan, s *rand.Rand) {
 			// A write waits for the sync in progress, and then for its own. It has twice that time.
 			t.Timeout = max(4*t.Delay, time.Second)
 			t.Percent = 30
-			if p.Costs.DiskBytesPerSecond > 0 {
-				t.Timeout = t.Timeout * 100 / time.Duration(100-t.Percent) // the load makes each sync longer
-			}
 		}
 		// Windows of a few writes per round trip would allow less than that load.
 		p.Limits = p.Limits.Without(limit.LargeAdmittedBytes, limits.ClientLargeBytes)
