@@ -130,8 +130,10 @@ func (c *Core) noteExpiry(now env.Instant, o *op) {
 			// If all writes are sent too late, this is the only way to learn how long they take.
 			o.group.writeFloor.Raise(inFlight)
 		}
-		if o.unqueued(inFlight) {
-			return // a smaller window would not have saved this write
+		if inFlight < min(o.group.writeFloor.MinTarget(), o.targetLatency()) {
+			// On a machine that is known to be this slow, the write has lost its time in the client.
+			// A smaller window would make the next ones wait even longer.
+			return
 		}
 	}
 	o.group.writeLimit = min(cmp.Or(o.group.writeLimit, half), half)

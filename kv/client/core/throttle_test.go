@@ -60,3 +60,15 @@ func TestWriteLimitGrowsOnSlowMachines(t *testing.T) {
 	}
 	require.Equal(t, 24<<10, o.group.writeLimit)
 }
+
+// CORE-43: a write that has met the target, but waited too long before it was sent, must not shrink
+// the window. The next writes would wait longer, and expire too.
+func TestWriteThatExpiresWithinTheTargetKeepsTheLimit(t *testing.T) {
+	for inFlight, limit := range map[time.Duration]int{1400 * time.Millisecond: 96 << 10, 2 * time.Second: 48 << 10} {
+		o := &op{group: &group{writeLimit: 96 << 10}, smallBytes: 16 << 10, windowUsed: 96 << 10, deadline: 3 * second}
+		o.group.writeFloor.Raise(600 * time.Millisecond)
+		o.cur = attempt{id: 1, sent: o.deadline.Add(-inFlight)}
+		new(Core).noteExpiry(o.deadline, o)
+		require.Equal(t, limit, o.group.writeLimit, inFlight)
+	}
+}
