@@ -35,7 +35,7 @@ func TestWorkGrowsLinearly(t *testing.T) {
 // requireLinear runs each scenario with several seeds, and each seed at two sizes.
 func requireLinear(t *testing.T, seeds uint64, scenarios map[string]func(*run)) {
 	if os.Getenv("HOLDFAST_LONG") != "" {
-		seeds *= 30
+		seeds *= 34
 	}
 	if os.Getenv(instrumentedVariable) == "" {
 		runInstrumented(t)
