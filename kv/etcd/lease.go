@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 

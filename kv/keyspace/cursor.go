@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // Cursor assembles the response to a range from pages. The first page fixes the revision, and the

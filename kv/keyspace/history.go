@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // horizonDelay is how long the horizon lags behind a compaction, in milliseconds.

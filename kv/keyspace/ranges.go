@@ -3,7 +3,7 @@ package keyspace
 import (
 	"bytes"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // keyHead is a key and its newest head.

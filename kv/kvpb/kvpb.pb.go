@@ -285,7 +285,7 @@ const (
 	RequestKind_RANGE_CHECK RequestKind = 33
 	// KEYSPACE_WRITE and KEYSPACE_READ carry the requests of etcd's API to the partition of their
 	// keyspace. They have one op, whose key is the name of the keyspace, and whose value is a Command
-	// or a Query of kv/etcd/etcdpb. The value of the result is a Reply. A KEYSPACE_READ without an op
+	// or a Query of kv/etcdpb. The value of the result is a Reply. A KEYSPACE_READ without an op
 	// lists the keyspaces of a partition. They are for nodes and operators, and require feature
 	// level 8.
 	RequestKind_KEYSPACE_WRITE RequestKind = 40

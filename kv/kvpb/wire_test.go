@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
@@ -20,7 +20,7 @@ import (
 var releasedWire = map[string]protoreflect.FileDescriptor{
 	"testdata/wire.txt":     kvpb.File_kv_kvpb_kvpb_proto,
 	"testdata/store.txt":    storepb.File_kv_kvpb_storepb_holdfast_proto,
-	"testdata/keyspace.txt": etcdpb.File_kv_etcd_etcdpb_keyspace_proto,
+	"testdata/keyspace.txt": etcdpb.File_kv_etcdpb_keyspace_proto,
 }
 
 var rewriteWire = flag.Bool("rewrite-wire", false, "write the lists in testdata with today's messages; only for a release")

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )

@@ -24,7 +24,7 @@ func main() {
 	flag.Parse()
 	dirs := flag.Args()
 	if len(dirs) == 0 {
-		dirs = []string{"kv/kvpb", "kv/kvpb/storepb", "kv/etcd/etcdpb"}
+		dirs = []string{"kv/kvpb", "kv/kvpb/storepb", "kv/etcdpb"}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // Limits bound the memory of a Hub and its streams (STREAM-6).

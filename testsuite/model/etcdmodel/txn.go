@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // selects reports whether a key is in the range that from and end describe.

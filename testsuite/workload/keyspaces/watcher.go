@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

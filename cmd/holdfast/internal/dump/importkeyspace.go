@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // importKeyspace is `import --keyspace`. It checks a regular file completely before it writes.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdfastdb/holdfast/kv/etcd/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // maxFields bounds the fields of one JSON object.

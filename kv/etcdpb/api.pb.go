@@ -8,7 +8,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: kv/etcd/etcdpb/api.proto
+// source: kv/etcdpb/api.proto
 
 package etcdpb
 
@@ -61,11 +61,11 @@ func (x RangeRequest_SortOrder) String() string {
 }
 
 func (RangeRequest_SortOrder) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[0].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[0].Descriptor()
 }
 
 func (RangeRequest_SortOrder) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[0]
+	return &file_kv_etcdpb_api_proto_enumTypes[0]
 }
 
 func (x RangeRequest_SortOrder) Number() protoreflect.EnumNumber {
@@ -74,7 +74,7 @@ func (x RangeRequest_SortOrder) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RangeRequest_SortOrder.Descriptor instead.
 func (RangeRequest_SortOrder) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{2, 0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{2, 0}
 }
 
 type RangeRequest_SortTarget int32
@@ -116,11 +116,11 @@ func (x RangeRequest_SortTarget) String() string {
 }
 
 func (RangeRequest_SortTarget) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[1].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[1].Descriptor()
 }
 
 func (RangeRequest_SortTarget) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[1]
+	return &file_kv_etcdpb_api_proto_enumTypes[1]
 }
 
 func (x RangeRequest_SortTarget) Number() protoreflect.EnumNumber {
@@ -129,7 +129,7 @@ func (x RangeRequest_SortTarget) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RangeRequest_SortTarget.Descriptor instead.
 func (RangeRequest_SortTarget) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{2, 1}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{2, 1}
 }
 
 type Compare_CompareResult int32
@@ -168,11 +168,11 @@ func (x Compare_CompareResult) String() string {
 }
 
 func (Compare_CompareResult) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[2].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[2].Descriptor()
 }
 
 func (Compare_CompareResult) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[2]
+	return &file_kv_etcdpb_api_proto_enumTypes[2]
 }
 
 func (x Compare_CompareResult) Number() protoreflect.EnumNumber {
@@ -181,7 +181,7 @@ func (x Compare_CompareResult) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Compare_CompareResult.Descriptor instead.
 func (Compare_CompareResult) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{11, 0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{11, 0}
 }
 
 type Compare_CompareTarget int32
@@ -223,11 +223,11 @@ func (x Compare_CompareTarget) String() string {
 }
 
 func (Compare_CompareTarget) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[3].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[3].Descriptor()
 }
 
 func (Compare_CompareTarget) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[3]
+	return &file_kv_etcdpb_api_proto_enumTypes[3]
 }
 
 func (x Compare_CompareTarget) Number() protoreflect.EnumNumber {
@@ -236,7 +236,7 @@ func (x Compare_CompareTarget) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Compare_CompareTarget.Descriptor instead.
 func (Compare_CompareTarget) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{11, 1}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{11, 1}
 }
 
 type WatchCreateRequest_FilterType int32
@@ -269,11 +269,11 @@ func (x WatchCreateRequest_FilterType) String() string {
 }
 
 func (WatchCreateRequest_FilterType) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[4].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[4].Descriptor()
 }
 
 func (WatchCreateRequest_FilterType) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[4]
+	return &file_kv_etcdpb_api_proto_enumTypes[4]
 }
 
 func (x WatchCreateRequest_FilterType) Number() protoreflect.EnumNumber {
@@ -282,7 +282,7 @@ func (x WatchCreateRequest_FilterType) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchCreateRequest_FilterType.Descriptor instead.
 func (WatchCreateRequest_FilterType) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{18, 0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{18, 0}
 }
 
 type Event_EventType int32
@@ -315,11 +315,11 @@ func (x Event_EventType) String() string {
 }
 
 func (Event_EventType) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[5].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[5].Descriptor()
 }
 
 func (Event_EventType) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[5]
+	return &file_kv_etcdpb_api_proto_enumTypes[5]
 }
 
 func (x Event_EventType) Number() protoreflect.EnumNumber {
@@ -328,7 +328,7 @@ func (x Event_EventType) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Event_EventType.Descriptor instead.
 func (Event_EventType) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{21, 0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{21, 0}
 }
 
 type AlarmRequest_AlarmAction int32
@@ -364,11 +364,11 @@ func (x AlarmRequest_AlarmAction) String() string {
 }
 
 func (AlarmRequest_AlarmAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_api_proto_enumTypes[6].Descriptor()
+	return file_kv_etcdpb_api_proto_enumTypes[6].Descriptor()
 }
 
 func (AlarmRequest_AlarmAction) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_api_proto_enumTypes[6]
+	return &file_kv_etcdpb_api_proto_enumTypes[6]
 }
 
 func (x AlarmRequest_AlarmAction) Number() protoreflect.EnumNumber {
@@ -377,7 +377,7 @@ func (x AlarmRequest_AlarmAction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AlarmRequest_AlarmAction.Descriptor instead.
 func (AlarmRequest_AlarmAction) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{29, 0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type ResponseHeader struct {
@@ -392,7 +392,7 @@ type ResponseHeader struct {
 
 func (x *ResponseHeader) Reset() {
 	*x = ResponseHeader{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[0]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -404,7 +404,7 @@ func (x *ResponseHeader) String() string {
 func (*ResponseHeader) ProtoMessage() {}
 
 func (x *ResponseHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[0]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -417,7 +417,7 @@ func (x *ResponseHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseHeader.ProtoReflect.Descriptor instead.
 func (*ResponseHeader) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{0}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *ResponseHeader) GetClusterId() uint64 {
@@ -462,7 +462,7 @@ type KeyValue struct {
 
 func (x *KeyValue) Reset() {
 	*x = KeyValue{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +474,7 @@ func (x *KeyValue) String() string {
 func (*KeyValue) ProtoMessage() {}
 
 func (x *KeyValue) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +487,7 @@ func (x *KeyValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyValue.ProtoReflect.Descriptor instead.
 func (*KeyValue) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{1}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *KeyValue) GetKey() []byte {
@@ -553,7 +553,7 @@ type RangeRequest struct {
 
 func (x *RangeRequest) Reset() {
 	*x = RangeRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -565,7 +565,7 @@ func (x *RangeRequest) String() string {
 func (*RangeRequest) ProtoMessage() {}
 
 func (x *RangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -578,7 +578,7 @@ func (x *RangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeRequest.ProtoReflect.Descriptor instead.
 func (*RangeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{2}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RangeRequest) GetKey() []byte {
@@ -684,7 +684,7 @@ type RangeResponse struct {
 
 func (x *RangeResponse) Reset() {
 	*x = RangeResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +696,7 @@ func (x *RangeResponse) String() string {
 func (*RangeResponse) ProtoMessage() {}
 
 func (x *RangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +709,7 @@ func (x *RangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeResponse.ProtoReflect.Descriptor instead.
 func (*RangeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{3}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RangeResponse) GetHeader() *ResponseHeader {
@@ -749,7 +749,7 @@ type RangeStreamResponse struct {
 
 func (x *RangeStreamResponse) Reset() {
 	*x = RangeStreamResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -761,7 +761,7 @@ func (x *RangeStreamResponse) String() string {
 func (*RangeStreamResponse) ProtoMessage() {}
 
 func (x *RangeStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -774,7 +774,7 @@ func (x *RangeStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStreamResponse.ProtoReflect.Descriptor instead.
 func (*RangeStreamResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{4}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RangeStreamResponse) GetRangeResponse() *RangeResponse {
@@ -798,7 +798,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -810,7 +810,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -823,7 +823,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{5}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutRequest) GetKey() []byte {
@@ -878,7 +878,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -890,7 +890,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -903,7 +903,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{6}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutResponse) GetHeader() *ResponseHeader {
@@ -931,7 +931,7 @@ type DeleteRangeRequest struct {
 
 func (x *DeleteRangeRequest) Reset() {
 	*x = DeleteRangeRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +943,7 @@ func (x *DeleteRangeRequest) String() string {
 func (*DeleteRangeRequest) ProtoMessage() {}
 
 func (x *DeleteRangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +956,7 @@ func (x *DeleteRangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRangeRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRangeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{7}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DeleteRangeRequest) GetKey() []byte {
@@ -991,7 +991,7 @@ type DeleteRangeResponse struct {
 
 func (x *DeleteRangeResponse) Reset() {
 	*x = DeleteRangeResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1003,7 @@ func (x *DeleteRangeResponse) String() string {
 func (*DeleteRangeResponse) ProtoMessage() {}
 
 func (x *DeleteRangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1016,7 @@ func (x *DeleteRangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRangeResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRangeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{8}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeleteRangeResponse) GetHeader() *ResponseHeader {
@@ -1053,7 +1053,7 @@ type RequestOp struct {
 
 func (x *RequestOp) Reset() {
 	*x = RequestOp{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1065,7 +1065,7 @@ func (x *RequestOp) String() string {
 func (*RequestOp) ProtoMessage() {}
 
 func (x *RequestOp) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1078,7 +1078,7 @@ func (x *RequestOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestOp.ProtoReflect.Descriptor instead.
 func (*RequestOp) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{9}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RequestOp) GetRequestRange() *RangeRequest {
@@ -1122,7 +1122,7 @@ type ResponseOp struct {
 
 func (x *ResponseOp) Reset() {
 	*x = ResponseOp{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[10]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1134,7 @@ func (x *ResponseOp) String() string {
 func (*ResponseOp) ProtoMessage() {}
 
 func (x *ResponseOp) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[10]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1147,7 @@ func (x *ResponseOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseOp.ProtoReflect.Descriptor instead.
 func (*ResponseOp) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{10}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ResponseOp) GetResponseRange() *RangeResponse {
@@ -1196,7 +1196,7 @@ type Compare struct {
 
 func (x *Compare) Reset() {
 	*x = Compare{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[11]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1208,7 @@ func (x *Compare) String() string {
 func (*Compare) ProtoMessage() {}
 
 func (x *Compare) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[11]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1221,7 @@ func (x *Compare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compare.ProtoReflect.Descriptor instead.
 func (*Compare) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{11}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Compare) GetResult() Compare_CompareResult {
@@ -1298,7 +1298,7 @@ type TxnRequest struct {
 
 func (x *TxnRequest) Reset() {
 	*x = TxnRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[12]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1310,7 @@ func (x *TxnRequest) String() string {
 func (*TxnRequest) ProtoMessage() {}
 
 func (x *TxnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[12]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1323,7 @@ func (x *TxnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnRequest.ProtoReflect.Descriptor instead.
 func (*TxnRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{12}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TxnRequest) GetCompare() []*Compare {
@@ -1358,7 +1358,7 @@ type TxnResponse struct {
 
 func (x *TxnResponse) Reset() {
 	*x = TxnResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[13]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1370,7 @@ func (x *TxnResponse) String() string {
 func (*TxnResponse) ProtoMessage() {}
 
 func (x *TxnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[13]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1383,7 @@ func (x *TxnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnResponse.ProtoReflect.Descriptor instead.
 func (*TxnResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{13}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TxnResponse) GetHeader() *ResponseHeader {
@@ -1417,7 +1417,7 @@ type CompactionRequest struct {
 
 func (x *CompactionRequest) Reset() {
 	*x = CompactionRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[14]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1429,7 @@ func (x *CompactionRequest) String() string {
 func (*CompactionRequest) ProtoMessage() {}
 
 func (x *CompactionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[14]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1442,7 @@ func (x *CompactionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionRequest.ProtoReflect.Descriptor instead.
 func (*CompactionRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{14}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CompactionRequest) GetRevision() int64 {
@@ -1468,7 +1468,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[15]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1480,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[15]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1493,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{15}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{15}
 }
 
 // HeaderResponse stands for the responses that have only a header.
@@ -1506,7 +1506,7 @@ type HeaderResponse struct {
 
 func (x *HeaderResponse) Reset() {
 	*x = HeaderResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[16]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1518,7 @@ func (x *HeaderResponse) String() string {
 func (*HeaderResponse) ProtoMessage() {}
 
 func (x *HeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[16]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1531,7 @@ func (x *HeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeaderResponse.ProtoReflect.Descriptor instead.
 func (*HeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{16}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeaderResponse) GetHeader() *ResponseHeader {
@@ -1553,7 +1553,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[17]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1565,7 +1565,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[17]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1578,7 +1578,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{17}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchRequest) GetCreateRequest() *WatchCreateRequest {
@@ -1618,7 +1618,7 @@ type WatchCreateRequest struct {
 
 func (x *WatchCreateRequest) Reset() {
 	*x = WatchCreateRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[18]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1630,7 @@ func (x *WatchCreateRequest) String() string {
 func (*WatchCreateRequest) ProtoMessage() {}
 
 func (x *WatchCreateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[18]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1643,7 @@ func (x *WatchCreateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchCreateRequest.ProtoReflect.Descriptor instead.
 func (*WatchCreateRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{18}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchCreateRequest) GetKey() []byte {
@@ -1711,7 +1711,7 @@ type WatchCancelRequest struct {
 
 func (x *WatchCancelRequest) Reset() {
 	*x = WatchCancelRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[19]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1723,7 @@ func (x *WatchCancelRequest) String() string {
 func (*WatchCancelRequest) ProtoMessage() {}
 
 func (x *WatchCancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[19]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1736,7 @@ func (x *WatchCancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchCancelRequest.ProtoReflect.Descriptor instead.
 func (*WatchCancelRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{19}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchCancelRequest) GetWatchId() int64 {
@@ -1762,7 +1762,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[20]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1774,7 +1774,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[20]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1787,7 +1787,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{20}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchResponse) GetHeader() *ResponseHeader {
@@ -1857,7 +1857,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[21]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +1869,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[21]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +1882,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{21}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Event) GetType() Event_EventType {
@@ -1916,7 +1916,7 @@ type LeaseGrantRequest struct {
 
 func (x *LeaseGrantRequest) Reset() {
 	*x = LeaseGrantRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[22]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +1928,7 @@ func (x *LeaseGrantRequest) String() string {
 func (*LeaseGrantRequest) ProtoMessage() {}
 
 func (x *LeaseGrantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[22]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +1941,7 @@ func (x *LeaseGrantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGrantRequest.ProtoReflect.Descriptor instead.
 func (*LeaseGrantRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{22}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LeaseGrantRequest) GetTTL() int64 {
@@ -1970,7 +1970,7 @@ type LeaseRequest struct {
 
 func (x *LeaseRequest) Reset() {
 	*x = LeaseRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[23]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1982,7 +1982,7 @@ func (x *LeaseRequest) String() string {
 func (*LeaseRequest) ProtoMessage() {}
 
 func (x *LeaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[23]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1995,7 +1995,7 @@ func (x *LeaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRequest.ProtoReflect.Descriptor instead.
 func (*LeaseRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{23}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeaseRequest) GetID() int64 {
@@ -2027,7 +2027,7 @@ type LeaseResponse struct {
 
 func (x *LeaseResponse) Reset() {
 	*x = LeaseResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[24]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2039,7 @@ func (x *LeaseResponse) String() string {
 func (*LeaseResponse) ProtoMessage() {}
 
 func (x *LeaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[24]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2052,7 @@ func (x *LeaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseResponse.ProtoReflect.Descriptor instead.
 func (*LeaseResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{24}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeaseResponse) GetHeader() *ResponseHeader {
@@ -2099,7 +2099,7 @@ type LeaseStatus struct {
 
 func (x *LeaseStatus) Reset() {
 	*x = LeaseStatus{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[25]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2111,7 @@ func (x *LeaseStatus) String() string {
 func (*LeaseStatus) ProtoMessage() {}
 
 func (x *LeaseStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[25]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2124,7 @@ func (x *LeaseStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseStatus.ProtoReflect.Descriptor instead.
 func (*LeaseStatus) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{25}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LeaseStatus) GetID() int64 {
@@ -2144,7 +2144,7 @@ type LeaseLeasesResponse struct {
 
 func (x *LeaseLeasesResponse) Reset() {
 	*x = LeaseLeasesResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[26]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2156,7 @@ func (x *LeaseLeasesResponse) String() string {
 func (*LeaseLeasesResponse) ProtoMessage() {}
 
 func (x *LeaseLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[26]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2169,7 @@ func (x *LeaseLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseLeasesResponse.ProtoReflect.Descriptor instead.
 func (*LeaseLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{26}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeaseLeasesResponse) GetHeader() *ResponseHeader {
@@ -2198,7 +2198,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[27]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2210,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[27]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2223,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{27}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Member) GetID() uint64 {
@@ -2264,7 +2264,7 @@ type MemberListResponse struct {
 
 func (x *MemberListResponse) Reset() {
 	*x = MemberListResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[28]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2276,7 @@ func (x *MemberListResponse) String() string {
 func (*MemberListResponse) ProtoMessage() {}
 
 func (x *MemberListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[28]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2289,7 @@ func (x *MemberListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberListResponse.ProtoReflect.Descriptor instead.
 func (*MemberListResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{28}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MemberListResponse) GetHeader() *ResponseHeader {
@@ -2315,7 +2315,7 @@ type AlarmRequest struct {
 
 func (x *AlarmRequest) Reset() {
 	*x = AlarmRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[29]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2327,7 @@ func (x *AlarmRequest) String() string {
 func (*AlarmRequest) ProtoMessage() {}
 
 func (x *AlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[29]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2340,7 @@ func (x *AlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmRequest.ProtoReflect.Descriptor instead.
 func (*AlarmRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{29}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AlarmRequest) GetAction() AlarmRequest_AlarmAction {
@@ -2369,7 +2369,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[30]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2381,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[30]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2394,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{30}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StatusResponse) GetHeader() *ResponseHeader {
@@ -2477,7 +2477,7 @@ type AuthenticateRequest struct {
 
 func (x *AuthenticateRequest) Reset() {
 	*x = AuthenticateRequest{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[31]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2489,7 @@ func (x *AuthenticateRequest) String() string {
 func (*AuthenticateRequest) ProtoMessage() {}
 
 func (x *AuthenticateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[31]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2502,7 @@ func (x *AuthenticateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthenticateRequest.ProtoReflect.Descriptor instead.
 func (*AuthenticateRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{31}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AuthenticateRequest) GetName() string {
@@ -2529,7 +2529,7 @@ type AuthenticateResponse struct {
 
 func (x *AuthenticateResponse) Reset() {
 	*x = AuthenticateResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[32]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2541,7 @@ func (x *AuthenticateResponse) String() string {
 func (*AuthenticateResponse) ProtoMessage() {}
 
 func (x *AuthenticateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[32]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2554,7 @@ func (x *AuthenticateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthenticateResponse.ProtoReflect.Descriptor instead.
 func (*AuthenticateResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{32}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AuthenticateResponse) GetHeader() *ResponseHeader {
@@ -2581,7 +2581,7 @@ type AuthStatusResponse struct {
 
 func (x *AuthStatusResponse) Reset() {
 	*x = AuthStatusResponse{}
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[33]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2593,7 @@ func (x *AuthStatusResponse) String() string {
 func (*AuthStatusResponse) ProtoMessage() {}
 
 func (x *AuthStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_api_proto_msgTypes[33]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2606,7 @@ func (x *AuthStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthStatusResponse.ProtoReflect.Descriptor instead.
 func (*AuthStatusResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_api_proto_rawDescGZIP(), []int{33}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AuthStatusResponse) GetHeader() *ResponseHeader {
@@ -2623,11 +2623,11 @@ func (x *AuthStatusResponse) GetEnabled() bool {
 	return false
 }
 
-var File_kv_etcd_etcdpb_api_proto protoreflect.FileDescriptor
+var File_kv_etcdpb_api_proto protoreflect.FileDescriptor
 
-const file_kv_etcd_etcdpb_api_proto_rawDesc = "" +
+const file_kv_etcdpb_api_proto_rawDesc = "" +
 	"\n" +
-	"\x18kv/etcd/etcdpb/api.proto\x12\rholdfast.etcd\"\x85\x01\n" +
+	"\x13kv/etcdpb/api.proto\x12\rholdfast.etcd\"\x85\x01\n" +
 	"\x0eResponseHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1b\n" +
@@ -2839,24 +2839,24 @@ const file_kv_etcd_etcdpb_api_proto_rawDesc = "" +
 	"\x05token\x18\x02 \x01(\tR\x05token\"e\n" +
 	"\x12AuthStatusResponse\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1d.holdfast.etcd.ResponseHeaderR\x06header\x12\x18\n" +
-	"\aenabled\x18\x02 \x01(\bR\aenabledB/Z-github.com/holdfastdb/holdfast/kv/etcd/etcdpbb\x06proto3"
+	"\aenabled\x18\x02 \x01(\bR\aenabledB*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
 
 var (
-	file_kv_etcd_etcdpb_api_proto_rawDescOnce sync.Once
-	file_kv_etcd_etcdpb_api_proto_rawDescData []byte
+	file_kv_etcdpb_api_proto_rawDescOnce sync.Once
+	file_kv_etcdpb_api_proto_rawDescData []byte
 )
 
-func file_kv_etcd_etcdpb_api_proto_rawDescGZIP() []byte {
-	file_kv_etcd_etcdpb_api_proto_rawDescOnce.Do(func() {
-		file_kv_etcd_etcdpb_api_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_kv_etcd_etcdpb_api_proto_rawDesc), len(file_kv_etcd_etcdpb_api_proto_rawDesc)))
+func file_kv_etcdpb_api_proto_rawDescGZIP() []byte {
+	file_kv_etcdpb_api_proto_rawDescOnce.Do(func() {
+		file_kv_etcdpb_api_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_kv_etcdpb_api_proto_rawDesc), len(file_kv_etcdpb_api_proto_rawDesc)))
 	})
-	return file_kv_etcd_etcdpb_api_proto_rawDescData
+	return file_kv_etcdpb_api_proto_rawDescData
 }
 
 var (
-	file_kv_etcd_etcdpb_api_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-	file_kv_etcd_etcdpb_api_proto_msgTypes  = make([]protoimpl.MessageInfo, 34)
-	file_kv_etcd_etcdpb_api_proto_goTypes   = []any{
+	file_kv_etcdpb_api_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+	file_kv_etcdpb_api_proto_msgTypes  = make([]protoimpl.MessageInfo, 34)
+	file_kv_etcdpb_api_proto_goTypes   = []any{
 		RangeRequest_SortOrder(0),        // 0: holdfast.etcd.RangeRequest.SortOrder
 		RangeRequest_SortTarget(0),       // 1: holdfast.etcd.RangeRequest.SortTarget
 		Compare_CompareResult(0),         // 2: holdfast.etcd.Compare.CompareResult
@@ -2901,7 +2901,7 @@ var (
 	}
 )
 
-var file_kv_etcd_etcdpb_api_proto_depIdxs = []int32{
+var file_kv_etcdpb_api_proto_depIdxs = []int32{
 	0,  // 0: holdfast.etcd.RangeRequest.sort_order:type_name -> holdfast.etcd.RangeRequest.SortOrder
 	1,  // 1: holdfast.etcd.RangeRequest.sort_target:type_name -> holdfast.etcd.RangeRequest.SortTarget
 	7,  // 2: holdfast.etcd.RangeResponse.header:type_name -> holdfast.etcd.ResponseHeader
@@ -2953,27 +2953,27 @@ var file_kv_etcd_etcdpb_api_proto_depIdxs = []int32{
 	0,  // [0:44] is the sub-list for field type_name
 }
 
-func init() { file_kv_etcd_etcdpb_api_proto_init() }
-func file_kv_etcd_etcdpb_api_proto_init() {
-	if File_kv_etcd_etcdpb_api_proto != nil {
+func init() { file_kv_etcdpb_api_proto_init() }
+func file_kv_etcdpb_api_proto_init() {
+	if File_kv_etcdpb_api_proto != nil {
 		return
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcd_etcdpb_api_proto_rawDesc), len(file_kv_etcd_etcdpb_api_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcdpb_api_proto_rawDesc), len(file_kv_etcdpb_api_proto_rawDesc)),
 			NumEnums:      7,
 			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
-		GoTypes:           file_kv_etcd_etcdpb_api_proto_goTypes,
-		DependencyIndexes: file_kv_etcd_etcdpb_api_proto_depIdxs,
-		EnumInfos:         file_kv_etcd_etcdpb_api_proto_enumTypes,
-		MessageInfos:      file_kv_etcd_etcdpb_api_proto_msgTypes,
+		GoTypes:           file_kv_etcdpb_api_proto_goTypes,
+		DependencyIndexes: file_kv_etcdpb_api_proto_depIdxs,
+		EnumInfos:         file_kv_etcdpb_api_proto_enumTypes,
+		MessageInfos:      file_kv_etcdpb_api_proto_msgTypes,
 	}.Build()
-	File_kv_etcd_etcdpb_api_proto = out.File
-	file_kv_etcd_etcdpb_api_proto_goTypes = nil
-	file_kv_etcd_etcdpb_api_proto_depIdxs = nil
+	File_kv_etcdpb_api_proto = out.File
+	file_kv_etcdpb_api_proto_goTypes = nil
+	file_kv_etcdpb_api_proto_depIdxs = nil
 }

@@ -5,7 +5,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: kv/etcd/etcdpb/keyspace.proto
+// source: kv/etcdpb/keyspace.proto
 
 package etcdpb
 
@@ -122,11 +122,11 @@ func (x Failure) String() string {
 }
 
 func (Failure) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_keyspace_proto_enumTypes[0].Descriptor()
+	return file_kv_etcdpb_keyspace_proto_enumTypes[0].Descriptor()
 }
 
 func (Failure) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_keyspace_proto_enumTypes[0]
+	return &file_kv_etcdpb_keyspace_proto_enumTypes[0]
 }
 
 func (x Failure) Number() protoreflect.EnumNumber {
@@ -135,7 +135,7 @@ func (x Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure.Descriptor instead.
 func (Failure) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{0}
 }
 
 type Load_Step int32
@@ -177,11 +177,11 @@ func (x Load_Step) String() string {
 }
 
 func (Load_Step) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_etcd_etcdpb_keyspace_proto_enumTypes[1].Descriptor()
+	return file_kv_etcdpb_keyspace_proto_enumTypes[1].Descriptor()
 }
 
 func (Load_Step) Type() protoreflect.EnumType {
-	return &file_kv_etcd_etcdpb_keyspace_proto_enumTypes[1]
+	return &file_kv_etcdpb_keyspace_proto_enumTypes[1]
 }
 
 func (x Load_Step) Number() protoreflect.EnumNumber {
@@ -190,7 +190,7 @@ func (x Load_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Load_Step.Descriptor instead.
 func (Load_Step) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{1, 0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1, 0}
 }
 
 // Command changes a keyspace. It has exactly one of its fields.
@@ -213,7 +213,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[0]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -225,7 +225,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[0]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -238,7 +238,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Command) GetRenew() []uint64 {
@@ -311,7 +311,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -323,7 +323,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -336,7 +336,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{1}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Load) GetId() uint64 {
@@ -373,7 +373,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +385,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +398,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{2}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Record) GetRevision() int64 {
@@ -443,7 +443,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -455,7 +455,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -468,7 +468,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{3}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Query) GetPage() *RangeRequest {
@@ -539,7 +539,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -551,7 +551,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -564,7 +564,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{4}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Position) GetRevision() int64 {
@@ -594,7 +594,7 @@ type ChangesRequest struct {
 
 func (x *ChangesRequest) Reset() {
 	*x = ChangesRequest{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -606,7 +606,7 @@ func (x *ChangesRequest) String() string {
 func (*ChangesRequest) ProtoMessage() {}
 
 func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -619,7 +619,7 @@ func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangesRequest.ProtoReflect.Descriptor instead.
 func (*ChangesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{5}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangesRequest) GetFrom() *Position {
@@ -674,7 +674,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -686,7 +686,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -699,7 +699,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{6}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Reply) GetFailure() Failure {
@@ -791,7 +791,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -803,7 +803,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -816,7 +816,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{7}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Summary) GetName() string {
@@ -885,7 +885,7 @@ type Announcements struct {
 
 func (x *Announcements) Reset() {
 	*x = Announcements{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +897,7 @@ func (x *Announcements) String() string {
 func (*Announcements) ProtoMessage() {}
 
 func (x *Announcements) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +910,7 @@ func (x *Announcements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcements.ProtoReflect.Descriptor instead.
 func (*Announcements) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{8}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Announcements) GetAll() []*Announcements_Announcement {
@@ -931,7 +931,7 @@ type Announcements_Announcement struct {
 
 func (x *Announcements_Announcement) Reset() {
 	*x = Announcements_Announcement{}
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +943,7 @@ func (x *Announcements_Announcement) String() string {
 func (*Announcements_Announcement) ProtoMessage() {}
 
 func (x *Announcements_Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcd_etcdpb_keyspace_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +956,7 @@ func (x *Announcements_Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcements_Announcement.ProtoReflect.Descriptor instead.
 func (*Announcements_Announcement) Descriptor() ([]byte, []int) {
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP(), []int{8, 0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{8, 0}
 }
 
 func (x *Announcements_Announcement) GetMember() *Member {
@@ -973,11 +973,11 @@ func (x *Announcements_Announcement) GetTime() int64 {
 	return 0
 }
 
-var File_kv_etcd_etcdpb_keyspace_proto protoreflect.FileDescriptor
+var File_kv_etcdpb_keyspace_proto protoreflect.FileDescriptor
 
-const file_kv_etcd_etcdpb_keyspace_proto_rawDesc = "" +
+const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\n" +
-	"\x1dkv/etcd/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x18kv/etcd/etcdpb/api.proto\"\xe2\x02\n" +
+	"\x18kv/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x13kv/etcdpb/api.proto\"\xe2\x02\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05renew\x18\x01 \x03(\x06R\x05renew\x12(\n" +
 	"\x02op\x18\x02 \x01(\v2\x18.holdfast.etcd.RequestOpR\x02op\x12:\n" +
@@ -1071,24 +1071,24 @@ const file_kv_etcd_etcdpb_keyspace_proto_rawDesc = "" +
 	"\aLOADING\x10\x15\x12\r\n" +
 	"\tNOT_EMPTY\x10\x16\x12\x0e\n" +
 	"\n" +
-	"OTHER_LOAD\x10\x17B/Z-github.com/holdfastdb/holdfast/kv/etcd/etcdpbb\x06proto3"
+	"OTHER_LOAD\x10\x17B*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
 
 var (
-	file_kv_etcd_etcdpb_keyspace_proto_rawDescOnce sync.Once
-	file_kv_etcd_etcdpb_keyspace_proto_rawDescData []byte
+	file_kv_etcdpb_keyspace_proto_rawDescOnce sync.Once
+	file_kv_etcdpb_keyspace_proto_rawDescData []byte
 )
 
-func file_kv_etcd_etcdpb_keyspace_proto_rawDescGZIP() []byte {
-	file_kv_etcd_etcdpb_keyspace_proto_rawDescOnce.Do(func() {
-		file_kv_etcd_etcdpb_keyspace_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_kv_etcd_etcdpb_keyspace_proto_rawDesc), len(file_kv_etcd_etcdpb_keyspace_proto_rawDesc)))
+func file_kv_etcdpb_keyspace_proto_rawDescGZIP() []byte {
+	file_kv_etcdpb_keyspace_proto_rawDescOnce.Do(func() {
+		file_kv_etcdpb_keyspace_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_kv_etcdpb_keyspace_proto_rawDesc), len(file_kv_etcdpb_keyspace_proto_rawDesc)))
 	})
-	return file_kv_etcd_etcdpb_keyspace_proto_rawDescData
+	return file_kv_etcdpb_keyspace_proto_rawDescData
 }
 
 var (
-	file_kv_etcd_etcdpb_keyspace_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-	file_kv_etcd_etcdpb_keyspace_proto_msgTypes  = make([]protoimpl.MessageInfo, 10)
-	file_kv_etcd_etcdpb_keyspace_proto_goTypes   = []any{
+	file_kv_etcdpb_keyspace_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+	file_kv_etcdpb_keyspace_proto_msgTypes  = make([]protoimpl.MessageInfo, 10)
+	file_kv_etcdpb_keyspace_proto_goTypes   = []any{
 		Failure(0),                         // 0: holdfast.etcd.Failure
 		Load_Step(0),                       // 1: holdfast.etcd.Load.Step
 		(*Command)(nil),                    // 2: holdfast.etcd.Command
@@ -1115,7 +1115,7 @@ var (
 	}
 )
 
-var file_kv_etcd_etcdpb_keyspace_proto_depIdxs = []int32{
+var file_kv_etcdpb_keyspace_proto_depIdxs = []int32{
 	12, // 0: holdfast.etcd.Command.op:type_name -> holdfast.etcd.RequestOp
 	13, // 1: holdfast.etcd.Command.compact:type_name -> holdfast.etcd.CompactionRequest
 	14, // 2: holdfast.etcd.Command.grant:type_name -> holdfast.etcd.LeaseGrantRequest
@@ -1147,28 +1147,28 @@ var file_kv_etcd_etcdpb_keyspace_proto_depIdxs = []int32{
 	0,  // [0:24] is the sub-list for field type_name
 }
 
-func init() { file_kv_etcd_etcdpb_keyspace_proto_init() }
-func file_kv_etcd_etcdpb_keyspace_proto_init() {
-	if File_kv_etcd_etcdpb_keyspace_proto != nil {
+func init() { file_kv_etcdpb_keyspace_proto_init() }
+func file_kv_etcdpb_keyspace_proto_init() {
+	if File_kv_etcdpb_keyspace_proto != nil {
 		return
 	}
-	file_kv_etcd_etcdpb_api_proto_init()
+	file_kv_etcdpb_api_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcd_etcdpb_keyspace_proto_rawDesc), len(file_kv_etcd_etcdpb_keyspace_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcdpb_keyspace_proto_rawDesc), len(file_kv_etcdpb_keyspace_proto_rawDesc)),
 			NumEnums:      2,
 			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
-		GoTypes:           file_kv_etcd_etcdpb_keyspace_proto_goTypes,
-		DependencyIndexes: file_kv_etcd_etcdpb_keyspace_proto_depIdxs,
-		EnumInfos:         file_kv_etcd_etcdpb_keyspace_proto_enumTypes,
-		MessageInfos:      file_kv_etcd_etcdpb_keyspace_proto_msgTypes,
+		GoTypes:           file_kv_etcdpb_keyspace_proto_goTypes,
+		DependencyIndexes: file_kv_etcdpb_keyspace_proto_depIdxs,
+		EnumInfos:         file_kv_etcdpb_keyspace_proto_enumTypes,
+		MessageInfos:      file_kv_etcdpb_keyspace_proto_msgTypes,
 	}.Build()
-	File_kv_etcd_etcdpb_keyspace_proto = out.File
-	file_kv_etcd_etcdpb_keyspace_proto_goTypes = nil
-	file_kv_etcd_etcdpb_keyspace_proto_depIdxs = nil
+	File_kv_etcdpb_keyspace_proto = out.File
+	file_kv_etcdpb_keyspace_proto_goTypes = nil
+	file_kv_etcdpb_keyspace_proto_depIdxs = nil
 }
