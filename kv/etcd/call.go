@@ -32,10 +32,30 @@ type reply struct {
 	bytes int
 }
 
-// exchange sends an encoded command or query to the keyspace. wait is how long a query may wait for
-// changes.
-func (sp *space) exchange(ctx context.Context, c *client.Client, kind core.Kind, request []byte, wait time.Duration) (reply, error) {
-	res, err := c.Do(ctx, client.Op{Kind: kind, Key: sp.name, Value: request, TTL: wait})
+// Send sends an etcdpb.Command or an etcdpb.Query to a keyspace without a listener, and returns
+// the reply, which may be a failure. A command is executed at most once.
+func Send(ctx context.Context, c *client.Client, name string, request proto.Message) (*etcdpb.Reply, error) {
+	op, err := operation([]byte(name), request)
+	if err != nil {
+		return nil, err
+	}
+	r, err := exchange(ctx, c, op)
+	return r.Reply, err
+}
+
+// operation returns the operation that carries a command or a query to a keyspace.
+func operation(name []byte, request proto.Message) (client.Op, error) {
+	kind := core.KeyspaceRead
+	if _, writes := request.(*etcdpb.Command); writes {
+		kind = core.KeyspaceWrite
+	}
+	encoded, err := proto.Marshal(request)
+	return client.Op{Kind: kind, Key: name, Value: encoded}, err
+}
+
+// exchange executes an operation on a keyspace, and decodes the reply.
+func exchange(ctx context.Context, c *client.Client, op client.Op) (reply, error) {
+	res, err := c.Do(ctx, op)
 	r := reply{Reply: &etcdpb.Reply{}, node: res.Node, index: res.Index, bytes: len(res.Value)}
 	if err == nil {
 		err = proto.Unmarshal(res.Value, r.Reply)
@@ -43,19 +63,21 @@ func (sp *space) exchange(ctx context.Context, c *client.Client, kind core.Kind,
 	return r, err
 }
 
-// send is exchange for the node's own requests, which pass no admission.
-func (sp *space) send(ctx context.Context, kind core.Kind, request proto.Message, wait time.Duration) (reply, error) {
+// send executes one of the node's own requests, which pass no admission. wait is how long a query
+// may wait for changes.
+func (sp *space) send(ctx context.Context, request proto.Message, wait time.Duration) (reply, error) {
 	c, err := sp.cfg.Service.Client()
 	if err != nil {
 		return reply{}, err
 	}
-	encoded, err := proto.Marshal(request)
+	op, err := operation(sp.name, request)
 	if err != nil {
 		return reply{}, err
 	}
+	op.TTL = wait
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return sp.exchange(ctx, c, kind, encoded, wait)
+	return exchange(ctx, c, op)
 }
 
 // write executes a command, whose reply goes to the client.
@@ -83,17 +105,13 @@ func readCall(check permissions) service.Call {
 // execute returns the errors that the client gets. If the keyspace has rejected the request, it
 // also returns the reply.
 func (c *call) execute(ctx context.Context, how service.Call, request proto.Message, forwarded bool) (r reply, err error) {
-	encoded, err := proto.Marshal(request)
-	if err != nil || len(encoded) > keyspace.MaxRequest {
+	op, err := operation(c.name, request)
+	if err != nil || len(op.Value) > keyspace.MaxRequest {
 		return r, errTooLarge
 	}
-	kind := core.KeyspaceWrite
-	if service.ReadOnly(how.Kind) {
-		kind = core.KeyspaceRead
-	}
-	how.Bytes = 2 * len(encoded) // the client copies the request
+	how.Bytes = 2 * len(op.Value) // the client copies the request
 	err = c.cfg.Service.Execute(ctx, c.from, how, func(ctx context.Context, x *service.Execution) (err error) {
-		r, err = c.exchange(ctx, x.Client, kind, encoded, 0)
+		r, err = exchange(ctx, x.Client, op)
 		if forwarded {
 			x.Result.Bytes = r.bytes
 		}

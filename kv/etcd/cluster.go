@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth"
-	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
@@ -28,7 +27,7 @@ const (
 func (sp *space) announce() {
 	for pause := time.Duration(0); sleep.For(sp.stopping, pause); {
 		pause = keyspace.AnnounceEvery
-		r, err := sp.send(sp.stopping, core.KeyspaceWrite, &etcdpb.Command{Announce: sp.self}, 0)
+		r, err := sp.send(sp.stopping, &etcdpb.Command{Announce: sp.self}, 0)
 		if err != nil {
 			pause = announcePause
 		} else if r.Failure != etcdpb.Failure_SUCCESS {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
-	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
@@ -56,7 +55,7 @@ func (sp *space) follow() {
 			}
 			continue
 		}
-		r, err := sp.send(sp.stopping, core.KeyspaceRead, query, changesWait)
+		r, err := sp.send(sp.stopping, query, changesWait)
 		if err != nil {
 			err = statusOf(err)
 		} else if r.Failure != etcdpb.Failure_COMPACTED {

@@ -61,12 +61,12 @@ func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
 // restoreKeyspaces writes the keyspaces into a new cluster. The end of the restore finishes their
 // loads. Those have the ID of the restore, so a resumed restore keeps what they have.
 func (r *restoration) restoreKeyspaces(ctx context.Context, to *client.Restore) error {
-	return r.loadKeyspaces(ctx, keyspaces.Loader{Send: to.Keyspace, ID: uint64(r.result.ID)}, func(l *keyspaces.Loader) error { return l.Flush(ctx) })
+	return r.loadKeyspaces(ctx, keyspaces.Loader{Restore: to.Keyspace, ID: uint64(r.result.ID)}, func(l *keyspaces.Loader) error { return l.Flush(ctx) })
 }
 
 // replaceKeyspaces writes the keyspaces into a cluster that is in use.
 func (r *restoration) replaceKeyspaces(ctx context.Context) error {
-	return r.loadKeyspaces(ctx, keyspaces.Loader{Send: keyspaces.Through(r.client), Replace: true}, func(l *keyspaces.Loader) error {
+	return r.loadKeyspaces(ctx, keyspaces.Loader{Client: r.client, Replace: true}, func(l *keyspaces.Loader) error {
 		_, err := l.Finish(ctx)
 		return err
 	})

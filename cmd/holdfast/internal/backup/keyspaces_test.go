@@ -57,7 +57,7 @@ func (s *site) restore(b *bench, o restoreOptions) (r restored) {
 
 // fill gives an empty keyspace many keys.
 func (s *site) fill(name string, keys int) {
-	l := keyspaces.Loader{Send: keyspaces.Through(s.client), Name: name}
+	l := keyspaces.Loader{Client: s.client, Name: name}
 	for i := range int64(keys) {
 		kv := &etcdpb.KeyValue{Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, i), CreateRevision: 2, ModRevision: 2 + i/3, Version: 1 + i%5}
 		require.NoError(s.t, l.Add(s.t.Context(), &etcdpb.Record{Kv: kv}))
@@ -174,7 +174,7 @@ func TestRestoresOfKeyspacesContinue(t *testing.T) {
 	h, steps := r.from.header(), 0
 	to, err := s.client.Restore(t.Context(), uint64(h.ID), h.Newest())
 	require.NoError(t, err)
-	err = r.loadKeyspaces(t.Context(), keyspaces.Loader{ID: uint64(h.ID), Send: func(ctx context.Context, name, command []byte) ([]byte, error) {
+	err = r.loadKeyspaces(t.Context(), keyspaces.Loader{ID: uint64(h.ID), Restore: func(ctx context.Context, name, command []byte) ([]byte, error) {
 		if steps++; steps > 2 {
 			return nil, context.Canceled
 		}

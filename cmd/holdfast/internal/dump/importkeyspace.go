@@ -49,7 +49,7 @@ func (s *keyspaceSource) rejection(err error) error {
 }
 
 func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *connect.Options, source *keyspaceSource, in io.Reader) error {
-	l := &keyspaces.Loader{Send: keyspaces.Through(cl), Name: source.keyspace}
+	l := &keyspaces.Loader{Client: cl, Name: source.keyspace}
 	progress := s.counted("imported")
 	defer progress.End()
 	var unwritten error

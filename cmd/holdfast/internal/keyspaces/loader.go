@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
@@ -19,36 +19,26 @@ const loadRecords, loadBytes = 4096, 1 << 20
 // ErrNotEmpty means that a load has not begun, because the keyspace has keys or leases.
 var ErrNotEmpty = errors.New("the keyspace already has keys or leases")
 
-// Transport sends an encoded etcdpb.Command to a keyspace, and returns the encoded etcdpb.Reply.
-type Transport func(ctx context.Context, name, command []byte) (reply []byte, err error)
-
-// Through returns the Transport to a cluster that is in use. It executes each command at most once.
-func Through(cl *client.Client) Transport {
-	return func(ctx context.Context, name, command []byte) ([]byte, error) {
-		res, err := cl.Do(ctx, client.Op{Kind: core.KeyspaceWrite, Key: name, Value: command})
-		return res.Value, err
-	}
-}
-
-// execute sends a command, and returns the revision of the keyspace after it.
-func (send Transport) execute(ctx context.Context, name string, c *etcdpb.Command) (revision int64, err error) {
-	encoded, err := proto.Marshal(c)
-	if err == nil {
-		encoded, err = send(ctx, []byte(name), encoded)
-	}
+// execute sends a command to a keyspace of a cluster that is in use, and checks the reply.
+func execute(ctx context.Context, cl *client.Client, name string, c *etcdpb.Command) (*etcdpb.Reply, error) {
+	reply, err := etcd.Send(ctx, cl, name, c)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	reply, err := decodeReply(encoded)
-	return reply.GetRevision(), err
+	return checkReply(reply)
 }
 
-// decodeReply decodes a reply, and turns its failure into an error.
+// decodeReply decodes a reply, and checks it.
 func decodeReply(encoded []byte) (*etcdpb.Reply, error) {
 	reply := &etcdpb.Reply{}
 	if err := proto.Unmarshal(encoded, reply); err != nil {
 		return nil, fmt.Errorf("the reply of the keyspace is invalid: %w", err)
 	}
+	return checkReply(reply)
+}
+
+// checkReply turns the failure of a reply into an error.
+func checkReply(reply *etcdpb.Reply) (*etcdpb.Reply, error) {
 	switch reply.Failure {
 	case etcdpb.Failure_SUCCESS:
 		return reply, nil
@@ -69,7 +59,11 @@ func decodeReply(encoded []byte) (*etcdpb.Reply, error) {
 // Loader fills one keyspace, which serves no clients meanwhile. It sends nothing before it has a
 // full command, so a small input with a mistake changes nothing.
 type Loader struct {
-	Send Transport
+	// Client reaches a cluster that is in use. A cluster that is being restored needs Restore
+	// instead, which takes an encoded command and returns the encoded reply.
+	Client  *client.Client
+	Restore func(ctx context.Context, name, command []byte) (reply []byte, err error)
+
 	Name string
 	// ID identifies the load. If it is 0, the Loader draws one, and an unfinished load starts over.
 	ID uint64
@@ -126,5 +120,21 @@ func (l *Loader) Finish(ctx context.Context) (revision int64, err error) {
 
 func (l *Loader) step(ctx context.Context, load *etcdpb.Load) (revision int64, err error) {
 	load.Id = l.ID
-	return l.Send.execute(ctx, l.Name, &etcdpb.Command{Load: load})
+	reply, err := l.send(ctx, &etcdpb.Command{Load: load})
+	return reply.GetRevision(), err
+}
+
+func (l *Loader) send(ctx context.Context, c *etcdpb.Command) (*etcdpb.Reply, error) {
+	if l.Restore == nil {
+		return execute(ctx, l.Client, l.Name, c)
+	}
+	encoded, err := proto.Marshal(c)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err = l.Restore(ctx, []byte(l.Name), encoded)
+	if err != nil {
+		return nil, err
+	}
+	return decodeReply(encoded)
 }

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
@@ -22,17 +22,8 @@ type Keyspace struct {
 // Do sends an etcdpb.Command or an etcdpb.Query, and returns the reply, which may be a failure.
 func (k Keyspace) Do(request proto.Message) *etcdpb.Reply {
 	k.T.Helper()
-	op := client.Op{Kind: core.KeyspaceRead, Key: []byte(k.Name)}
-	if _, is := request.(*etcdpb.Command); is {
-		op.Kind = core.KeyspaceWrite
-	}
-	var err error
-	op.Value, err = proto.Marshal(request)
+	reply, err := etcd.Send(k.T.Context(), k.Client, k.Name, request)
 	require.NoError(k.T, err)
-	res, err := k.Client.Do(k.T.Context(), op)
-	require.NoError(k.T, err)
-	reply := &etcdpb.Reply{}
-	require.NoError(k.T, proto.Unmarshal(res.Value, reply))
 	return reply
 }
 
