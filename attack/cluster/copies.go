@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,7 +54,10 @@ func (c *copies) add(dir string) (string, error) {
 			return os.MkdirAll(filepath.Join(to, name), dataMode)
 		case info.Mode()&fs.ModeSymlink != 0:
 			target, err := os.Readlink(path)
-			return cmp.Or(err, os.Symlink(target, filepath.Join(to, name)))
+			if err != nil {
+				return err
+			}
+			return os.Symlink(target, filepath.Join(to, name))
 		case !info.Mode().IsRegular():
 			return nil
 		case old != nil && os.SameFile(old, info) && old.Size() == info.Size() && old.ModTime().Equal(info.ModTime()):

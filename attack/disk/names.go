@@ -232,6 +232,21 @@ func withoutTemporaryFiles(undone []string) (rest []string) {
 	return rest
 }
 
+// exchange swaps two names.
+func (j *journal) exchange(a, b string) error {
+	if err := os.MkdirAll(j.scratch, 0o700); err != nil {
+		return err
+	}
+	aside := filepath.Join(j.scratch, "exchange")
+	if err := os.Rename(b, aside); err != nil {
+		return err
+	}
+	if err := os.Rename(a, b); err != nil {
+		return err
+	}
+	return os.Rename(aside, a)
+}
+
 func (j *journal) undo(c *nameChange) (happened bool, err error) {
 	switch {
 	case c.from.dir == nil:
@@ -240,8 +255,7 @@ func (j *journal) undo(c *nameChange) (happened bool, err error) {
 		if info := c.to.lstat(); info == nil || idOf(info) != *c.exchanged {
 			return false, nil
 		}
-		aside := filepath.Join(j.scratch, "exchange")
-		return true, cmp.Or(os.MkdirAll(j.scratch, 0o700), os.Rename(c.to.path(), aside), os.Rename(c.from.path(), c.to.path()), os.Rename(aside, c.from.path()))
+		return true, j.exchange(c.from.path(), c.to.path())
 	case c.from.lstat() != nil:
 		return false, nil
 	case c.to.dir == nil:

@@ -60,6 +60,19 @@ const (
 	maxBurst = 4
 )
 
+// A trigger aims at the sites of the lowest cost, and a crash adds to the cost of its site. The
+// weights say how much less a crash can reveal than one at a sync with unsynced data, which adds 1.
+const (
+	// A power loss at a call that is not a sync leaves only states that the next sync offers too.
+	weightBetweenSyncs = 3
+	// A power loss without unsynced data loses nothing, and is hardly more than a kill.
+	weightNothingToLose = 6
+	// The known sites get this many crashes before the program is left to reach unknown ones.
+	crashesBeforeUnseen = 3
+	// Each wait in vain multiplies the cost, so that a site that occurs only once is soon given up.
+	missFactor = 3
+)
+
 // site is what is known about a Site.
 type site struct {
 	Site
@@ -112,7 +125,8 @@ func (p *points) observe(call, file string, sync bool, now time.Time) *site {
 		}
 		if p.sites == nil {
 			p.sites = map[Site]*site{}
-			p.unseen.cost[PowerLoss], p.unseen.cost[Kill] = 3, 3
+			p.unseen.cost[PowerLoss] = crashesBeforeUnseen
+			p.unseen.cost[Kill] = crashesBeforeUnseen
 		}
 		p.sites[key] = s
 	}
@@ -168,9 +182,9 @@ func (p *points) fires(t *trigger, s *site, unsynced bool, now time.Time) bool {
 	cost := 1.0
 	if t.aim == PowerLoss || t.aim == PowerLossAtStart {
 		if !unsynced {
-			cost = 6
+			cost = weightNothingToLose
 		} else if !s.sync {
-			cost = 3
+			cost = weightBetweenSyncs
 		}
 	}
 	if !late && !t.aim.atStart() {
@@ -184,7 +198,7 @@ func (p *points) fires(t *trigger, s *site, unsynced bool, now time.Time) bool {
 func (p *points) missed(t *trigger) {
 	for _, s := range p.candidates(t.aim) {
 		if s.cost[t.aim] <= t.limit {
-			s.cost[t.aim] = 3*s.cost[t.aim] + float64(patience/crashTime)
+			s.cost[t.aim] = missFactor*s.cost[t.aim] + float64(patience/crashTime)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package disk
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -60,9 +59,16 @@ func (u *undoLog) tear(file contents, size int64, style crash.Style, random cras
 		end = u.lowest
 	}
 	d.lost, err = u.putBack(file, unsynced.within(span{To: end}))
+	if err != nil {
+		return d, err
+	}
 	d.bytes = d.dropped.within(span{To: end}).bytes() + d.lost.bytes() + max(size, d.after) - end
 	d.torn = len(remains.Pieces) > 0 || remains.Truncated || d.after != u.size
-	if err := cmp.Or(err, file.Truncate(end), file.Truncate(d.after)); err != nil || !d.untruncated {
+	// Shrinking the file first makes the part beyond end read as zeros.
+	if err := file.Truncate(end); err != nil {
+		return d, err
+	}
+	if err := file.Truncate(d.after); err != nil || !d.untruncated {
 		return d, err
 	}
 	_, err = cut.putBack(file, cut.stored(span{From: end, To: d.after}))

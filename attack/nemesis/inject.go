@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +37,10 @@ type Report struct {
 // error, with all faults ended and all nodes restarted. If ctx ends, it returns promptly, restarts
 // no node, and reports the case as undecided. The course and log may be nil.
 func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(string)) *Report {
-	if err := cmp.Or(p.Validate(), p.Check(t)); err != nil {
+	if err := p.Validate(); err != nil {
+		return &Report{Err: err}
+	}
+	if err := p.Check(t); err != nil {
 		return &Report{Err: err}
 	}
 	in := &injector{plan: p, target: t, x: NewExecutor(t, c), log: log}

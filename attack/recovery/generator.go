@@ -185,7 +185,10 @@ func (g *Generator) probeMachine(ctx context.Context) {
 	sleep.Schedule(ctx, probesPerSecond, sleep.Endless, func(due time.Time) {
 		sum := sha256.Sum256(data)
 		_, err := file.WriteAt(sum[:], 0)
-		if err := cmp.Or(err, file.Sync()); err != nil {
+		if err == nil {
+			err = file.Sync()
+		}
+		if err != nil {
 			abort(err)
 		}
 		g.mu.Lock()

@@ -122,7 +122,11 @@ func WriteFile(path string, write func(io.Writer) error) error {
 		return err
 	}
 	w := bufio.NewWriter(f)
-	if err := cmp.Or(write(w), w.Flush(), f.Close()); err != nil {
+	err = write(w)
+	if err == nil {
+		err = w.Flush()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
 	return nil

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"cmp"
 	"errors"
 	"time"
 
@@ -53,8 +52,10 @@ func (k *space) addLease(req *etcdpb.LeaseGrantRequest, from int64) error {
 		return errNoLease
 	case req.TTL > maxTTL:
 		return failure(etcdpb.Failure_LEASE_TTL_TOO_LARGE)
+	case err == nil:
+		return failure(etcdpb.Failure_LEASE_EXISTS)
 	case !errors.Is(err, errNoLease):
-		return cmp.Or(err, error(failure(etcdpb.Failure_LEASE_EXISTS)))
+		return err
 	case k.leases >= int64(k.limits.Leases):
 		return failure(etcdpb.Failure_TOO_MANY_LEASES)
 	}
@@ -87,13 +88,17 @@ func (k *space) attach(id int64, key []byte) error {
 		return nil
 	}
 	l, err := k.lease(id)
-	l.keys, l.keyBytes = l.keys+1, l.keyBytes+int64(len(key))
-	if err == nil && (l.keys > int64(k.limits.Deleted) || l.keyBytes > int64(k.limits.Result)) {
-		err = failure(etcdpb.Failure_LEASE_FULL)
+	if err != nil {
+		return err
+	}
+	l.keys++
+	l.keyBytes += int64(len(key))
+	if l.keys > int64(k.limits.Deleted) || l.keyBytes > int64(k.limits.Result) {
+		return failure(etcdpb.Failure_LEASE_FULL)
 	}
 	k.set(attachedKey(id, key), present)
 	k.setLease(id, &l)
-	return err
+	return nil
 }
 
 // detach removes a key from a lease, unless id is 0.
@@ -102,10 +107,14 @@ func (k *space) detach(id int64, key []byte) error {
 		return nil
 	}
 	l, err := k.lease(id)
-	l.keys, l.keyBytes = l.keys-1, l.keyBytes-int64(len(key))
+	if err != nil {
+		return err
+	}
+	l.keys--
+	l.keyBytes -= int64(len(key))
 	k.set(attachedKey(id, key), nil)
 	k.setLease(id, &l)
-	return err
+	return nil
 }
 
 // keysOf returns the keys of a lease, in order.

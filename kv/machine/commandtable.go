@@ -84,7 +84,10 @@ var commandTable = [...]commandSpec{
 		name: "advance lease time", level: feature.LevelLeases, duringRestore: true, ignoresLogTime: true,
 		needsNewBatch: func(*state) bool { return true },
 		run: func(s *state, c *Command, res *Result) error {
-			return cmp.Or(s.expiries.advance(c, res), s.keyspaces.advance(c))
+			if err := s.expiries.advance(c, res); err != nil {
+				return err
+			}
+			return s.keyspaces.advance(c)
 		},
 	},
 	CmdPrepare: {

@@ -68,7 +68,10 @@ func (c *keyCounter) run() error {
 		return err
 	}
 	if level < feature.LevelExpiry {
-		return cmp.Or(c.countData(nil, nil, nil), c.countAttached())
+		if err := c.countData(nil, nil, nil); err != nil {
+			return err
+		}
+		return c.countAttached()
 	}
 	// The expiry index is in the same order as the keys, so the two are merged piece by piece.
 	for from := []byte(nil); ; {

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,7 +209,10 @@ func (t *transaction) runTxn(ctx context.Context, c *combiner, m *meter, empty r
 					return err
 				}
 			}
-			if err := cmp.Or(m.chargeReply(&all), m.raise(&m.values, createdCopies*tx.Usage().Bytes)); err != nil {
+			if err := m.chargeReply(&all); err != nil {
+				return err
+			}
+			if err := m.raise(&m.values, createdCopies*tx.Usage().Bytes); err != nil {
 				return err
 			}
 		}
