@@ -75,7 +75,8 @@ func (c *Cluster) Kill(_ context.Context, id uint64) error {
 			crash.Site, _ = n.disk.Due()
 		}
 		err := c.kill(n, "SIGKILL")
-		if crash.At = time.Now(); err == nil {
+		crash.At = time.Now()
+		if err == nil {
 			c.record(n, crash)
 		}
 		return err

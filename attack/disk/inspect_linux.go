@@ -92,7 +92,8 @@ func (b buffers) read(c *sandbox.Call, n int64) (data []byte) {
 	for _, e := range b {
 		want := int(min(e.length, n-int64(len(data))))
 		part := c.Read(e.address, want)
-		if data = append(data, part...); len(part) < want {
+		data = append(data, part...)
+		if len(part) < want {
 			break
 		}
 	}

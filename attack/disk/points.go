@@ -228,7 +228,8 @@ func (p *points) due(now time.Time) bool {
 // serves ends the start of the program, and with it the wait for a site of the start.
 func (p *points) serves(now time.Time) {
 	if t := p.armed; !p.serving && t != nil && t.deadline.After(now) && t.aim.beforeStart() {
-		if t.deadline = now; t.aim == PowerLossAtFirstSync {
+		t.deadline = now
+		if t.aim == PowerLossAtFirstSync {
 			t.deadline = now.Add(crashTime)
 		}
 	}
@@ -273,7 +274,8 @@ func (d *Disk) Unexplored(aim Aim) bool {
 func (d *Disk) Due() (site string, due bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if due = d.points.due(time.Now()); d.points.reached != nil {
+	due = d.points.due(time.Now())
+	if d.points.reached != nil {
 		site = d.points.reached.String()
 	}
 	return site, due

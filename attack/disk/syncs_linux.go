@@ -43,7 +43,8 @@ func (r *request) mapShared() error {
 
 // mapFile takes note of a shared mapping.
 func (d *Disk) mapFile(t *target, writable bool) {
-	if d.files.mapped[t.id] = d.files.mapped[t.id] || writable; !writable {
+	d.files.mapped[t.id] = d.files.mapped[t.id] || writable
+	if !writable {
 		return
 	}
 	d.usage.ServingWrites++

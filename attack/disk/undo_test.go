@@ -124,7 +124,8 @@ func TestUndoLogAgreesWithFullCopies(t *testing.T) {
 					continue
 				}
 				execute()
-				if lowest = min(lowest, len(f.data)); r.To != toEnd {
+				lowest = min(lowest, len(f.data))
+				if r.To != toEnd {
 					u.write(r)
 				}
 				if r.To != toEnd {

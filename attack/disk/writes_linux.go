@@ -50,7 +50,8 @@ func (r *request) write(arg int, flags, offset int64, source func() buffers) err
 	switch grows := extent.To > t.size || d.broken.failure == Full && t.fillsHole(extent); {
 	case grows && d.broken.failure == Full && !d.broken.filled[t.id] && extent.To-extent.From > 1:
 		d.broken.filled[t.id] = true
-		if r.beginChange("write", t.name, true); r.action != sandbox.Block {
+		r.beginChange("write", t.name, true)
+		if r.action != sandbox.Block {
 			if n := perform(d.shortLength(extent)); n > 0 {
 				r.action = r.call.Return(n)
 				d.finishWrite(r, t, synchronous, from(start))

@@ -61,7 +61,8 @@ func (r *run) writingNodes() (before map[int]bool, ever bool) {
 	firstFault := r.began.Add(r.Faults.Calm()).UnixNano()
 	for i := range r.recorder.entries {
 		if e := &r.recorder.entries[i]; e.AcknowledgedWrite() {
-			if ever = true; e.ReturnTime < firstFault {
+			ever = true
+			if e.ReturnTime < firstFault {
 				before[e.Node] = true
 			}
 		}

@@ -49,7 +49,8 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 	}
 	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.hasTimeToRecrash(s); downtime = 0 {
 		next, began := s, in.x.Elapsed()
-		if aim = disk.PowerLossAtStart; s.Kind == Kill {
+		aim = disk.PowerLossAtStart
+		if s.Kind == Kill {
 			aim = disk.KillAtStart
 		}
 		// A crash during recovery is quick, since the nodes need not serve first.
@@ -112,7 +113,8 @@ func (in *injector) awaitService(ids []uint64, limit time.Duration) bool {
 func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 	failure := disk.Full
 	if s.Kind == SyncError {
-		if failure = disk.OneSyncFails; s.Severe {
+		failure = disk.OneSyncFails
+		if s.Severe {
 			failure = disk.SyncsFail
 		}
 	}
@@ -147,7 +149,8 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 			in.awaitService(s.Nodes, searchTime)
 		}
 	}
-	if in.wait(s.For); failure != disk.SyncsFail {
+	in.wait(s.For)
+	if failure != disk.SyncsFail {
 		repair()
 		restart()
 		in.awaitService(s.Nodes, searchTime)

@@ -11,7 +11,7 @@ import (
 )
 
 // The examples run against a server in this process (startCluster). docs/go-client.md quotes them,
-// and a test in the root directory keeps the quotations up to date.
+// and a test in internal/lint keeps the quotations up to date.
 
 // This example is only compiled, because it needs a cluster at these addresses.
 func ExampleDial() {

@@ -48,7 +48,8 @@ func (sp *space) follow() {
 	f := &sp.feed
 	for sp.stopping.Err() == nil {
 		var query *etcdpb.Query
-		if f.locked(func() { query = f.hub.Query() }); query == nil {
+		f.locked(func() { query = f.hub.Query() })
+		if query == nil {
 			select {
 			case <-f.watched:
 			case <-sp.stopping.Done():

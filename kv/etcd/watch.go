@@ -48,7 +48,9 @@ func (c *call) watch(ctx context.Context, s messages) error {
 		case req, open := <-arriving:
 			if open {
 				err = w.handle(ctx, req)
-			} else if arriving = nil; requests.err != io.EOF { // the watches outlast the requests
+			} else if requests.err == io.EOF {
+				arriving = nil // The watches outlast the requests.
+			} else {
 				return requests.err
 			}
 		case <-ctx.Done():

@@ -89,7 +89,8 @@ func readNumbers(r *canon.Reader, fields []*int64) {
 // decodeNumbers decodes a record that has nothing but numbers.
 func decodeNumbers(key string, value []byte, fields []*int64) error {
 	r := canon.NewReader(value)
-	if readNumbers(&r, fields); r.Done() != nil {
+	readNumbers(&r, fields)
+	if r.Done() != nil {
 		return damaged(key)
 	}
 	return nil

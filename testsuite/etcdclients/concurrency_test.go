@@ -188,7 +188,8 @@ func requireEveryEventOnce(t *testing.T, events clientv3.WatchChan, final *clien
 				} else {
 					require.True(t, e.IsCreate(), "%v is the first event of its key", e)
 				}
-				if newest[string(e.Kv.Key)] = e; e.Type == clientv3.EventTypeDelete {
+				newest[string(e.Kv.Key)] = e
+				if e.Type == clientv3.EventTypeDelete {
 					delete(newest, string(e.Kv.Key))
 				}
 			}

@@ -153,7 +153,8 @@ func (p *pair) replay(start int64) {
 		for next := p.servers[i].watch(ctx, c); ; {
 			response := next()
 			events, _ := response["events"].([]any)
-			if received = append(received, events...); len(events) == 0 {
+			received = append(received, events...)
+			if len(events) == 0 {
 				received = append(received, response)
 			}
 			if response["canceled"] != nil || number(received[len(received)-1], "kv", "mod_revision") >= p.revision {

@@ -80,7 +80,8 @@ func (g *generator) get() *pb.RangeRequest {
 		Limit: sometimes(g, 2, g.Int64N(7)-1), Revision: sometimes(g, 3, g.anyRevision()),
 		Serializable: g.oneIn(8), KeysOnly: g.oneIn(5), CountOnly: g.oneIn(8),
 	}
-	if r.Key, r.RangeEnd = g.span(); g.oneIn(3) {
+	r.Key, r.RangeEnd = g.span()
+	if g.oneIn(3) {
 		r.Key, r.RangeEnd = []byte{0}, []byte{0}
 	}
 	if g.oneIn(2) {

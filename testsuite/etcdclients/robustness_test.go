@@ -119,7 +119,8 @@ func committedRequests(t *testing.T, changes clientv3.WatchChan) (requests []mod
 				if e.Type == clientv3.EventTypePut {
 					op = model.EtcdOperation{Type: model.PutOperation, Put: model.PutOptions{Key: key, Value: model.ToValueOrHash(string(e.Kv.Value))}}
 				}
-				if request.OperationsOnSuccess = append(request.OperationsOnSuccess, op); key == lastKey {
+				request.OperationsOnSuccess = append(request.OperationsOnSuccess, op)
+				if key == lastKey {
 					return requests
 				}
 			}

@@ -76,7 +76,8 @@ func (n *nemesis) powerLoss(ctx context.Context, f *scenario.Fault) {
 	ids := n.membersAmong([]uint64{uint64(f.Target)})
 	n.awaitCrashPoint(f, disk.PowerLoss, ids...)
 	a := n.begin(f, func(a *faults.Active) { n.losePower(ctx, a, ids) })
-	if f.Wait(); n.disks() != nil && len(a.Killed) > 0 && f.Number%2 == 0 {
+	f.Wait()
+	if n.disks() != nil && len(a.Killed) > 0 && f.Number%2 == 0 {
 		n.serially(func() {
 			if len(n.membersAmong(ids)) > 0 && !slices.Contains(n.run.Store.Running(), ids[0]) {
 				n.disks().ArmStart(ids[0], disk.PowerLossAtStart)

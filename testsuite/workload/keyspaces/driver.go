@@ -31,7 +31,8 @@ func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	for _, c := range d.calls {
 		names = append(names, c.Keyspace)
 	}
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		d.replay = newReplay(r, slices.Compact(names))
 	}
 	for i := range d.calls {

@@ -138,7 +138,8 @@ func (w *watcher) checkCanceled(x *watch, resp *etcdpb.WatchResponse) {
 	default:
 		w.count("watches compacted", 1)
 	}
-	if delete(w.watches, resp.WatchId); len(w.watches) == 0 {
+	delete(w.watches, resp.WatchId)
+	if len(w.watches) == 0 {
 		w.progress, w.progressDue = 0, false
 	}
 }

@@ -94,7 +94,8 @@ func (s *server) poll() {
 	if q := s.hub.Query(); q != nil {
 		s.polling = true
 		s.query(q, pollTimeout, func(reply *etcdpb.Reply) {
-			if s.polling = false; reply != nil {
+			s.polling = false
+			if reply != nil {
 				s.hub.Add(q, reply)
 			}
 		})

@@ -175,7 +175,8 @@ func TestRestoresOfKeyspacesContinue(t *testing.T) {
 	to, err := s.client.Restore(t.Context(), uint64(h.ID), h.Newest())
 	require.NoError(t, err)
 	err = r.loadKeyspaces(t.Context(), keyspaces.Loader{ID: uint64(h.ID), Restore: func(ctx context.Context, name, command []byte) ([]byte, error) {
-		if steps++; steps > 2 {
+		steps++
+		if steps > 2 {
 			return nil, context.Canceled
 		}
 		return to.Keyspace(ctx, name, command)

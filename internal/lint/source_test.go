@@ -1,4 +1,4 @@
-package holdfast_test
+package lint
 
 import (
 	"fmt"
@@ -16,6 +16,14 @@ import (
 )
 
 const modulePath = "github.com/holdfastdb/holdfast"
+
+// TestMain changes to the root of the module, from which the tests name all files.
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../.."); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 // source is one parsed Go file.
 type source struct {

@@ -1,7 +1,10 @@
-package holdfast_test
+package lint
 
 import (
 	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
 	"maps"
 	"path"
 	"regexp"
@@ -57,6 +60,11 @@ var tidyRules = []rule{
 		}),
 	},
 	{
+		name:  "plain-if-headers",
+		why:   "a reader takes the header for a part of the condition, and misses its effect: put the statement on a line of its own",
+		check: unrelatedIfHeaders,
+	},
+	{
 		name: "package-comment-in-doc.go",
 		why:  "two places that introduce a package drift apart: move the comment into doc.go, or put an empty line between it and the package clause",
 		check: func(s source) []finding {
@@ -82,6 +90,34 @@ func comments(bad func(line, text string) string) func(source) []finding {
 		}
 		return out
 	}
+}
+
+// unrelatedIfHeaders finds the if statements whose header has a statement that neither declares a
+// variable nor assigns to something that the condition uses.
+func unrelatedIfHeaders(s source) []finding {
+	var out []finding
+	for node := range ast.Preorder(s.file) {
+		stmt, ok := node.(*ast.IfStmt)
+		if !ok || stmt.Init == nil {
+			continue
+		}
+		inCondition := func(e ast.Expr) bool { return mentions(stmt.Cond, e) }
+		assignment, ok := stmt.Init.(*ast.AssignStmt)
+		if !ok || assignment.Tok != token.DEFINE && !slices.ContainsFunc(assignment.Lhs, inCondition) {
+			out = append(out, s.found(stmt.Pos(), "has an unrelated statement in the header of an if"))
+		}
+	}
+	return out
+}
+
+// mentions reports whether an expression contains another one.
+func mentions(whole, part ast.Expr) bool {
+	for node := range ast.Preorder(whole) {
+		if e, ok := node.(ast.Expr); ok && types.ExprString(e) == types.ExprString(part) {
+			return true
+		}
+	}
+	return false
 }
 
 // vague finds names that say nothing, in path and package name.
@@ -133,7 +169,11 @@ Write one that starts with "// Package <name>" ("// Command <name>" for a progra
 // Method: files one line beyond each limit, and files exactly at it.
 func TestTidyRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 	mark := "// TO" + "DO: later\n"
+	withIf := func(header string) fakeFile {
+		return fakeFile{"raft/a.go", "package p\n\nfunc f() {\n\tif " + header + " {\n\t}\n}\n"}
+	}
 	requireRulesBite(t, tidyRules, map[string][]fakeFile{
+		"plain-if-headers": {withIf("g(); ok"), withIf("n++; n > 1"), withIf("s.done = true; ok"), withIf("n = 1; done")},
 		"small-files": {
 			{"raft/a.go", "package p\n" + strings.Repeat("\n", maxFileLines)},
 			{"raft/a_test.go", "package p\n" + strings.Repeat("\n", maxFileLines-1) + "var x int"},
@@ -148,6 +188,7 @@ func TestTidyRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"narrow-comments":           {{"raft/a.go", "package p\n\n// " + strings.Repeat("ä", maxComment-2) + "\n"}},
 		"package-comment-in-doc.go": {{"raft/a.go", "// Package p is.\npackage p\n"}},
 	}, []fakeFile{
+		withIf("err := g(); err != nil"), withIf("s.n, err = g(); s.n > 1"),
 		{"raft/a.go", "package p\n" + strings.Repeat("\n", maxFileLines-1)},
 		{"raft/a.go", "package p\n\nvar mark = \"TO" + "DO\"\n"},
 		{"raft/a.go", "// Licence.\n\npackage p\n"},

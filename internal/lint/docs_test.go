@@ -1,4 +1,4 @@
-package holdfast_test
+package lint
 
 import (
 	"fmt"
@@ -175,8 +175,8 @@ func (m manual) isMissing(word string) bool {
 		}
 		return !slices.ContainsFunc([]string{"", "*/", "*/*/", "*/*/*/", "*/*/*/*/"}, func(dirs string) bool { return exists(m.tree, dirs+word) })
 	}
-	// The directory runs is output, and testdata also stands for the test data of any package.
-	if !pathLike.MatchString(word) || !exists(m.tree, first) || first == "runs" || word == "testdata/fuzz" {
+	// The directory runs is output.
+	if !pathLike.MatchString(word) || !exists(m.tree, first) || first == "runs" {
 		return false
 	}
 	return !exists(m.tree, placeholder.ReplaceAllString(afterPath.ReplaceAllString(word, ""), ""))
@@ -229,7 +229,7 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 			return err
 		case d.IsDir() && slices.Contains(notSources, d.Name()):
 			return fs.SkipDir
-		case d.IsDir() || path.Ext(name) != ".go" || name == "docs_test.go":
+		case d.IsDir() || path.Ext(name) != ".go" || name == "internal/lint/docs_test.go":
 			return nil
 		}
 		content, err := fs.ReadFile(tree, name)

@@ -1,4 +1,4 @@
-package holdfast_test
+package lint
 
 import (
 	"fmt"
@@ -135,7 +135,7 @@ func badImports(tree []source) []finding {
 // of its rule.
 func TestPackagesImportOnlyWhatTheirRoleAllows(t *testing.T) {
 	tree := loadTree(t)
-	requireNone(t, badImports(tree), "The rules are in deps_test.go.")
+	requireNone(t, badImports(tree), "The rules are in internal/lint/deps_test.go.")
 	patterns := sets["ours"] + " " + sets["decisions"] + " " + sets["shells"]
 	for _, r := range roles {
 		patterns += " " + r.packages

@@ -1,4 +1,4 @@
-package holdfast_test
+package lint
 
 import (
 	"flag"
@@ -20,7 +20,7 @@ import (
 )
 
 // releasedAPI has the exported names of the released packages, as of the newest release.
-const releasedAPI = "testdata/api.txt"
+const releasedAPI = "internal/lint/testdata/api.txt"
 
 var rewriteAPI = flag.Bool("rewrite-api", false, "write "+releasedAPI+" with today's names; only for a release")
 
