@@ -31,6 +31,8 @@ type Mutant struct {
 	Testbed Testbed `yaml:"testbed"`
 	// Quick mutants are found within a few seeds, so they are always hunted and have no kept plan.
 	Quick bool `yaml:"quick"`
+	// SharedPlan is the ID of another mutant whose kept plan exposes this one too.
+	SharedPlan string `yaml:"plan"`
 	// Seeds is the maximum number of seeds; 0 means the default of the testbed.
 	Seeds uint64 `yaml:"seeds"`
 	// Sharded mutants are hunted in clusters with partitions.

@@ -22,6 +22,7 @@ func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant) (failed
 	cmd.Dir = filepath.Join(b.root, test.Package)
 	// Property tests try the same cases each time, and neither shrink nor save the failing one.
 	cmd.Env = append(Environ(m), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true")
+	cmd.Env = append(cmd.Env, "HOLDFAST_TESTS=full") // The default size skips or shortens some tests.
 	// A test that compiles code itself must compile it with the bugs.
 	cmd.Env = append(cmd.Env, "HOLDFAST_MUTANT_OVERLAY="+b.overlay)
 	out, err := cmd.CombinedOutput()

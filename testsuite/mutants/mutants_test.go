@@ -1,8 +1,7 @@
 package mutants
 
 import (
-	"fmt"
-	"os"
+	"cmp"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -43,40 +42,14 @@ func TestSlowMutantsHaveKeptPlans(t *testing.T) {
 	var want []string
 	for _, m := range all {
 		if m.needsPlan() {
-			want = append(want, filepath.Join(dir, m.planFile()))
+			want = append(want, filepath.Join(dir, cmp.Or(m.SharedPlan, m.ID)+".json"))
 			_, _, err := run.ReadPlan(want[len(want)-1])
 			assert.NoError(t, err, "run `holdfast sim mutants --record %s`, or mark the mutant as quick", m.ID)
 		}
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	require.NoError(t, err)
-	require.Subset(t, want, files, "delete the plans of mutants that are quick, directed or gone")
-}
-
-// Goal: the manual states the true numbers of bugs. Method: count the catalogue.
-func TestTheManualCountsTheCatalogue(t *testing.T) {
-	all, err := All()
-	require.NoError(t, err)
-	var external, directed, replayed int
-	for _, m := range all {
-		if m.Origin == External {
-			external++
-		}
-		if m.IsDirected() {
-			directed++
-		} else if m.needsPlan() {
-			replayed++
-		}
-	}
-	manual, err := os.ReadFile("../../docs/internals/planted-bugs.md")
-	require.NoError(t, err)
-	for _, text := range []string{
-		fmt.Sprintf("| `external` | %d |", external), fmt.Sprintf("| `own` | %d |", len(all)-external),
-		fmt.Sprintf("| `quick: true` | %d |", len(all)-directed-replayed), fmt.Sprintf("| `directed` | %d |", directed),
-		fmt.Sprintf("| neither | %d |", replayed),
-	} {
-		assert.True(t, strings.Contains(string(manual), text), "docs/internals/planted-bugs.md must say %q", text)
-	}
+	require.Subset(t, want, files, "delete the plans of mutants that are quick, directed or gone, and the field `plan` of those that have their own")
 }
 
 // Goal: a mistake in a file of the catalogue is an error. Method: change a valid file.

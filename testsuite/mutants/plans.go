@@ -29,8 +29,12 @@ func (m *Mutant) needsPlan() bool { return !m.Quick && !m.IsDirected() }
 func (m *Mutant) planFile() string { return m.ID + ".json" }
 
 // readKept returns the mutant's plan in a directory of the source tree, or nil if there is none.
+// A plan that was recorded for the mutant itself replaces a shared one.
 func (b *Builder) readKept(dir string, m *Mutant) (*plan.Plan, error) {
 	p, _, err := run.ReadPlan(filepath.Join(b.root, dir, m.planFile()))
+	if errors.Is(err, fs.ErrNotExist) && dir == plansDir && m.SharedPlan != "" {
+		p, _, err = run.ReadPlan(filepath.Join(b.root, dir, m.SharedPlan+".json"))
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -40,6 +40,9 @@ type Rejection struct {
 	Panics, Floods uint64
 	// StalePlan is set if the plan that was kept for the specification no longer works.
 	StalePlan bool
+
+	// undecided is set if no search has followed the stale plan.
+	undecided bool
 }
 
 // confirms reports whether the result bears out what the catalogue claims.
@@ -86,6 +89,10 @@ func (o *Options) reject(ctx context.Context, b *Builder, m *Mutant) (*Rejection
 			return &s.result, s.finish(ctx, o.Record && s.result.Runs > 1)
 		}
 		s.result.StalePlan = kept && !o.Record
+		if kept && o.NoSearch {
+			s.result.undecided = true
+			return &s.result, nil
+		}
 	}
 	if _, err := s.tryPlan(ctx, plansDir, borrowedSeeds); err != nil {
 		return nil, err

@@ -129,6 +129,7 @@ func TestPlansOfRejectionsAreReplayed(t *testing.T) {
 	dir := filepath.Join(b.root, rejectionPlansDir)
 	require.NoError(t, savePlan(dir, m.planFile(), plan.Swarm(1000, false)))
 	require.True(t, reject(&Options{Replay: true}).StalePlan)
+	require.True(t, reject(&Options{Replay: true, NoSearch: true}).undecided)
 	reject(&Options{Replay: true, Record: true})
 	require.Equal(t, &Rejection{Rule: "Commit/own-term", Runs: 1}, reject(&Options{Replay: true}))
 

@@ -22,6 +22,9 @@ type Options struct {
 	// Replay runs the kept plan of each mutant that has one, and hunts it only if that fails. It
 	// also leaves it to `go test` to show that directed tests pass without a mutant.
 	Replay bool
+	// NoSearch, with Replay, leaves a mutant undecided if its kept plan does not expose it, since a
+	// search can take most of an hour.
+	NoSearch bool
 	// Record keeps a new plan for each mutant that needs one and was hunted.
 	Record bool
 	// Specification runs only the safety bugs of Raft and of transactions, and only against the
@@ -166,6 +169,10 @@ func (o *Options) expose(ctx context.Context, b *Builder, s *Score) (err error) 
 			return b.record(ctx, m, s.Replayed.Found.Plan)
 		}
 		s.StalePlan = !o.Record
+		if o.NoSearch {
+			s.undecided = true
+			return nil
+		}
 	}
 	if err := o.huntRanges(ctx, b, s); err != nil {
 		return err

@@ -188,14 +188,25 @@ func TestKeptPlansAreReplayed(t *testing.T) {
 	require.EqualValues(t, 50, keptSeed())
 
 	keep(1000)
+	s = score(&Options{Replay: true, NoSearch: true})
+	require.Equal(t, "stale plan", s.Status())
+	require.Empty(t, s.Hunts)
+	require.False(t, s.Found())
+	require.True(t, s.Undecided())
 	s = score(&Options{Replay: true})
 	require.Equal(t, "found", s.Status())
 	require.True(t, s.StalePlan)
 	require.False(t, score(&Options{Replay: true, Record: true}).StalePlan)
 	require.EqualValues(t, 50, keptSeed())
 
+	// A bug that shares a plan is exposed by it.
+	require.NoError(t, os.Rename(file, filepath.Join(b.root, plansDir, "OTHER.json")))
+	b.all[0].SharedPlan = "OTHER"
+	require.Equal(t, "found (replayed)", score(&Options{Replay: true}).Status())
+
 	keep(666)
-	s = score(&Options{Replay: true})
+	s = score(&Options{Replay: true, NoSearch: true})
+	require.False(t, s.Undecided())
 	require.ErrorContains(t, s.Err, "seed 666 fails without the planted bug too")
 	require.False(t, s.Found())
 	saved := filepath.Join(b.root, "runs", "without-SLOW", "plan.json")

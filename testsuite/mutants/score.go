@@ -16,7 +16,7 @@ type Score struct {
 	Directed bool
 	// Replayed is the run in which the mutant's kept plan exposed it; there are no Hunts then.
 	Replayed *Report
-	// StalePlan is set if the mutant had to be hunted because its kept plan did not expose it.
+	// StalePlan is set if the mutant's kept plan did not expose it.
 	StalePlan bool
 	// Rejection is nil unless the mutant was run against the specification alone.
 	Rejection *Rejection
@@ -24,6 +24,16 @@ type Score struct {
 
 	// onlyRejection is set if the oracles or the test that the mutant names were not tried.
 	onlyRejection bool
+	// undecided is set if no search has followed the stale plan.
+	undecided bool
+}
+
+// Undecided reports whether stale plans, after which Options.NoSearch has forbidden a search, are
+// the only reason why the mutant was not found.
+func (s *Score) Undecided() bool {
+	exposed := s.onlyRejection || s.exposed() || s.undecided
+	rejected := !s.rejectionFailed() || s.Rejection.undecided
+	return s.Err == nil && exposed && rejected && !s.Found()
 }
 
 // Found reports whether everything that was tried agrees with the catalogue.
@@ -54,6 +64,8 @@ func (s *Score) Status() string {
 	switch {
 	case s.Err != nil:
 		return "error"
+	case s.Undecided():
+		return "stale plan"
 	case s.rejectionFailed():
 		return "NOT REJECTED"
 	case s.onlyRejection:

@@ -6,6 +6,7 @@ origin: external
 source: "redis/redis#7918"
 testbed: in-process
 oracles: [redis]
+plan: CMDS-02
 edits:
   - package: kv/redis
     func: transaction.runTxn

@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [redis/script]
+plan: CMDS-11
 edits:
   - package: kv/redis
     func: conn.parseEval

@@ -4,6 +4,7 @@ origin: own
 source: "Holdfast c365d486"
 testbed: in-process
 oracles: [connections]
+plan: CONN-01
 edits:
   - package: kv/grpcio/dial
     func: Node

@@ -4,6 +4,7 @@ origin: own
 source: "dial.connector"
 testbed: in-process
 oracles: [connections]
+plan: CONN-01
 edits:
   - package: kv/grpcio/dial
     func: connector.scheduleSpare

@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [permissions/waiting]
+plan: CMDS-11
 edits:
   - package: kv/service
     func: Service.Execute

@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [permissions/allowed, permissions/visible]
+plan: CMDS-11
 edits:
   - package: kv/auth
     func: Permit.CheckLease

@@ -3,6 +3,7 @@ title: an initial member that lost its log and rejoined without replicas bootstr
 origin: own
 source: Holdfast, found by the simulation of a sharded cluster
 oracles: [rules/may-bootstrap-again]
+plan: DISK-04
 edits:
   - package: kv/datadir
     func: Dir.startNode

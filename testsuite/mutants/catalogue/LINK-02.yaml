@@ -7,6 +7,7 @@ origin: external
 source: "Jille/raft-grpc-transport#8"
 testbed: in-process
 oracles: [liveness/relocation]
+plan: LINK-01
 edits:
   - package: kv/peer
     func: dialer.keepConnected

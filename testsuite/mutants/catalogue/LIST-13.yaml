@@ -4,6 +4,7 @@ origin: own
 source: "package kv/machine, MACH-22"
 sharded: true
 oracles: [serializability, model]
+plan: LIST-03
 specification:
   class: outside
   reason: The specifications do not include the keys of a page.

@@ -3,6 +3,7 @@ title: requests do not carry their remaining time
 origin: own
 source: "package core, CORE-43"
 oracles: [liveness/load]
+plan: OVERLOAD-05
 load: true
 seeds: 70
 edits:

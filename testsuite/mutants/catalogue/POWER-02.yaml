@@ -4,6 +4,7 @@ origin: own
 source: Holdfast, planted for the power losses of live runs
 testbed: live
 oracles: [recovery, linearizability, ledger, state-hash, election-safety]
+plan: POWER-01
 edits:
   - package: kv/osio
     func: retryingFile.Sync

@@ -6,6 +6,7 @@ origin: external
 source: "kragniz/python-etcd3#729"
 testbed: in-process
 oracles: [watch, liveness/clients]
+plan: ENGINE-03
 edits:
   - package: kv/grpcio
     func: watchResponses

@@ -7,6 +7,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [watch]
+plan: RESTORE-04
 edits:
   - package: kv/grpcio
     func: KV.Watch

@@ -3,6 +3,7 @@ title: only writes are checked for the right partition
 origin: external
 source: "dgraph-io/dgraph PR#4496, #4540"
 oracles: [routing/stray-request]
+plan: SHARD-01
 sharded: true
 specification:
   class: other-layer

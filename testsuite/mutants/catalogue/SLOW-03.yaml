@@ -3,6 +3,7 @@ title: a new leader steps down before the first responses can arrive
 origin: own
 source: "package raft, RAFT-22"
 oracles: [liveness/load]
+plan: SLOW-01
 load: true
 seeds: 70
 specification:

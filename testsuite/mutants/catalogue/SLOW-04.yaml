@@ -3,6 +3,7 @@ title: a transfer gets one election timeout, however slow the machines are
 origin: own
 source: "package raft, RAFT-11"
 oracles: [liveness/load]
+plan: SLOW-02
 load: true
 seeds: 70
 specification:

@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [store]
+plan: RESTORE-08
 edits:
   - package: kv/grpcio/store
     func: operationItem

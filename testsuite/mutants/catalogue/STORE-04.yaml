@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [leases, locks]
+plan: STORE-03
 edits:
   - package: kv/service
     func: Service.KeepAlive

@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [locks]
+plan: RESTORE-08
 edits:
   - package: kv/service
     func: Service.Unlock

@@ -6,6 +6,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [locks, leases]
+plan: CMDS-10
 edits:
   - package: kv/service
     func: place.leaveItems

@@ -6,6 +6,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [leases]
+plan: RESTORE-08
 edits:
   - package: kv/service
     func: Execution.readLease

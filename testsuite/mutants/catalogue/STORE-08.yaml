@@ -5,6 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [store, scans, ledger, linearizability]
+plan: STORE-01
 edits:
   - package: kv/grpcio/store
     func: Service.List

@@ -31,7 +31,8 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 			"Some of the bugs were reported in other systems, and the rest are Holdfast's own. The command requires the source\n" +
 			"tree and the Go toolchain. It fails if a bug is not found, or is found by an unexpected oracle.\n\n" +
 			"A bug that takes many seeds to find has a saved plan that exposes it. --replay runs that plan instead of searching,\n" +
-			"and --record replaces it. Together they replace only the plans that no longer work.\n\n" +
+			"and --record replaces it. Together they replace only the plans that no longer work. Such a plan is stale, and its\n" +
+			"bug is searched for. With --no-search it is only reported, and the command does not fail because of it.\n\n" +
 			"--specification runs the safety bugs of Raft and of transactions with the specification as the only oracle, and\n" +
 			"prints the rule that rejects each. Without the flag, only the rejections that the catalogue claims are checked.",
 		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record\n" +
@@ -45,6 +46,9 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 			if o.Specification && (o.ablate || o.out != "" || o.Ranges > 1) {
 				return exit.Usagef("omit them", "--specification cannot be combined with --ablate, --out or --ranges")
 			}
+			if o.NoSearch && (!o.Replay || o.Record || o.out != "") {
+				return exit.Usagef("omit --no-search", "--no-search needs --replay, and cannot be combined with --record or --out")
+			}
 			var err error
 			if o.Strategy, err = explore.Parse(o.strategy); err != nil {
 				return exit.Usagef("use one of these", "--strategy: %w", err)
@@ -57,6 +61,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	}
 	c.Flags().BoolVar(&o.Quick, "quick", false, "only bugs that are found quickly")
 	c.Flags().BoolVar(&o.Replay, "replay", false, "run the saved plan of a bug instead of searching, where there is one")
+	c.Flags().BoolVar(&o.NoSearch, "no-search", false, "report a saved plan that no longer exposes its bug, instead of searching")
 	c.Flags().BoolVar(&o.Record, "record", false, "shrink the plans that the search finds, and save them in the source tree")
 	c.Flags().BoolVar(&o.Specification, "specification", false, "count the safety bugs that the specification alone rejects")
 	c.Flags().BoolVar(&o.list, "list", false, "list the bugs")
@@ -95,7 +100,7 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 		streams.Talk("  fired: %s", strings.Join(fired, ", "))
 	}
 	if s.StalePlan {
-		streams.Talk("  no saved plan exposes it, so it was searched for: run `holdfast sim mutants --record %s`", s.Mutant.ID)
+		streams.Talk("  no saved plan exposes it: run `holdfast sim mutants --record %s`", s.Mutant.ID)
 	}
 	printProblems(streams, s)
 }
@@ -115,7 +120,7 @@ func printRejection(streams *style.Streams, s *mutants.Score) {
 
 func printProblems(streams *style.Streams, s *mutants.Score) {
 	if r, want := s.Rejection, s.Mutant.Specification.Rule; r != nil {
-		if want != "" && r.Rule != want {
+		if want != "" && r.Rule != want && !s.Undecided() {
 			streams.Talk("  the rule %s should reject it, but %s did", want, cmp.Or(r.Rule, "none"))
 		}
 		if r.StalePlan {
@@ -139,7 +144,7 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 			interrupted++
 			return
 		}
-		if !s.Found() {
+		if !s.Found() && !s.Undecided() {
 			missed = append(missed, s.Mutant.ID+" ("+s.Status()+")")
 		}
 		show(streams, s)
