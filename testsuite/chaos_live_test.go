@@ -26,10 +26,8 @@ func TestChaosRealProcesses(t *testing.T) {
 	}
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	v := attack.AtAnyPace(
-		func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) },
-		func(res *attack.Result) bool { return res.Verdict.Outcome != verdict.Vacuous },
-	).Verdict
+	play := func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) }
+	v := attack.AtAnyPace(verdict.Pass, play, nil).Verdict
 	require.Equal(t, verdict.Pass, v.Outcome, v.Reasons)
 }
 

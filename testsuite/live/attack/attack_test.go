@@ -205,9 +205,28 @@ func TestFaultsWaitForTheirTrigger(t *testing.T) {
 			return e.Kind == events.Fault && e.Name == plan.Pause.Name && e.Targets[0] == 3
 		})
 	}
-	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, pausedCandidate)
+	res := AtAnyPace(verdict.Pass, func(scale float64) *Result { return playOnce(t, binary, p, scale) }, pausedCandidate)
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.True(t, pausedCandidate(res))
-	require.Empty(t, res.Verdict.Violations)
+}
+
+// Goal: a slower run never replaces a bad verdict. Method: runs whose outcomes are given.
+func TestOnlyRunsThatTestedTooLittleAreRepeated(t *testing.T) {
+	runs := func(want verdict.Outcome, enough bool, outcomes ...verdict.Outcome) (count int) {
+		AtAnyPace(want, func(float64) *Result {
+			res := &Result{}
+			res.Verdict.Outcome = outcomes[min(count, len(outcomes)-1)]
+			count++
+			return res
+		}, func(*Result) bool { return enough })
+		return count
+	}
+	require.Equal(t, 2, runs(verdict.Pass, true, verdict.Vacuous, verdict.Pass))
+	require.Equal(t, 3, runs(verdict.Violated, true, verdict.Pass, verdict.Vacuous, verdict.Violated))
+	require.Equal(t, 5, runs(verdict.Pass, false, verdict.Pass))
+	for _, bad := range []verdict.Outcome{verdict.Violated, verdict.Unknown, verdict.Stalled} {
+		require.Equal(t, 2, runs(verdict.Pass, false, verdict.Pass, bad, verdict.Pass), bad)
+	}
 }
 
 // program builds the holdfast program, or skips the test with -short.
@@ -224,10 +243,7 @@ func program(t *testing.T) string {
 // playReal plays a plan to a cluster of real servers.
 func playReal(t *testing.T, binary string, p *plan.Plan, options ...func(*Run)) *Result {
 	t.Helper()
-	return AtAnyPace(
-		func(scale float64) *Result { return playOnce(t, binary, p, scale, options...) },
-		func(res *Result) bool { return res.Verdict.Outcome != verdict.Vacuous },
-	)
+	return AtAnyPace(verdict.Pass, func(scale float64) *Result { return playOnce(t, binary, p, scale, options...) }, nil)
 }
 
 func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64, options ...func(*Run)) *Result {

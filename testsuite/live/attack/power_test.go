@@ -84,9 +84,8 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 		{At: 2500 * ms, For: 100 * ms, Kind: plan.PowerLoss, Leader: true, Targets: []int{1}},
 	}
 	require.NoError(t, p.Validate())
-	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
-		v := res.Verdict
-		return v.Outcome != verdict.Vacuous && (v.Outcome != verdict.Pass || v.Evidence.Count(faults.CounterLostBytes) > 0)
+	res := AtAnyPace(verdict.Pass, func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
+		return res.Verdict.Evidence.Count(faults.CounterLostBytes) > 0
 	})
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.Empty(t, res.Differently)
@@ -120,8 +119,8 @@ func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
 	allHit := func(v *verdict.Verdict) bool {
 		return !slices.ContainsFunc(slices.Concat(shellFaults, speedFaults), func(k plan.FaultKind) bool { return v.Evidence.Count(k.Counter()) == 0 })
 	}
-	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
-		return res.Verdict.Outcome == verdict.Violated || res.Verdict.Outcome == verdict.Pass && allHit(&res.Verdict)
+	res := AtAnyPace(verdict.Pass, func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
+		return allHit(&res.Verdict)
 	})
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.True(t, allHit(&res.Verdict))

@@ -193,11 +193,22 @@ func (r *Run) begin(ctx context.Context) (c traffic, err error) {
 // slowest is the scale at which AtAnyPace gives up.
 const slowest = 16
 
-// AtAnyPace plays a plan, and again at half the pace until the result is enough: on a busy machine
-// a fault can be over before it had an effect.
-func AtAnyPace(play func(scale float64) *Result, enough func(*Result) bool) *Result {
+// AtAnyPace plays a plan, and again at half the pace while the run has tested too little: on a busy
+// machine a fault can be over before it had an effect. A run is enough if it has the wanted
+// outcome, and if enough is nil or accepts it. An unwanted outcome that a missed fault cannot
+// explain is returned at once. play returns nil if the run could not begin.
+func AtAnyPace(want verdict.Outcome, play func(scale float64) *Result, enough func(*Result) bool) *Result {
 	for scale := 1.0; ; scale *= 2 {
-		if res := play(scale); enough(res) || scale >= slowest {
+		res := play(scale)
+		switch {
+		case scale >= slowest:
+			return res
+		case res == nil:
+		case res.Verdict.Outcome == want:
+			if enough == nil || enough(res) {
+				return res
+			}
+		case res.Verdict.Outcome != verdict.Pass && res.Verdict.Outcome != verdict.Vacuous:
 			return res
 		}
 	}

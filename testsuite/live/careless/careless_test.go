@@ -64,7 +64,7 @@ func caught(t *testing.T, set func(*Store), faults ...plan.Fault) {
 		}
 		return effects == int64(len(faults))
 	}
-	require.True(t, found(attack.AtAnyPace(func(scale float64) *attack.Result {
+	require.True(t, found(attack.AtAnyPace(verdict.Violated, func(scale float64) *attack.Result {
 		res, err := play(t, busy(faults...), scale, func(s *Store) {
 			set(s)
 			s.Patience = time.Duration(float64(s.Patience) * scale)
@@ -147,14 +147,14 @@ func TestSilenceAfterHealingLeavesTheVerdictUnknown(t *testing.T) {
 	}
 	// The same timeout bounds the start of the node, which takes longer on a busy machine.
 	var failedStart error
-	res := attack.AtAnyPace(func(scale float64) (res *attack.Result) {
+	res := attack.AtAnyPace(verdict.Unknown, func(scale float64) (res *attack.Result) {
 		s, err := New(os.Args[0], t.TempDir(), 1)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Close()) }()
 		patience := time.Duration(scale) * 2 * time.Second
 		res, failedStart = (&attack.Run{Store: s, Plan: p, Scale: 1, Patience: patience, Log: t.Logf}).Play(t.Context())
 		return res
-	}, func(res *attack.Result) bool { return res != nil })
+	}, nil)
 	require.NoError(t, failedStart)
 	require.Equal(t, verdict.Unknown, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.Regexp(t, `client \d did not get through with a get of "k0" within the bound \(attempts: [1-9]\d*\), at last: `, res.Verdict.Reasons[0])
