@@ -129,6 +129,21 @@ func TestLateMisdirectedWrites(t *testing.T) {
 	}
 }
 
+// Goal: a write that changes nothing, such as a probe of the log, does not make a lost write
+// detectable, and so is no successor.
+func TestLateMisdirectionIgnoresWritesThatChangeNothing(t *testing.T) {
+	d, f := synced(t, "......")
+	m := d.Misdirect(Misdirection{Match: "f", Delta: 3, Late: true})
+	for off, text := range []string{"a", "."} {
+		writeAt(t, f, text, int64(off))
+		require.NoError(t, f.Sync())
+	}
+	require.Zero(t, m.Hits)
+	writeAt(t, f, "b", 1)
+	require.NoError(t, f.Sync())
+	require.Equal(t, 1, m.Hits)
+}
+
 // Goal: a crash before a later write is durable leaves the write in its place, and the
 // fault to strike another one. Method: crash, then two writes.
 func TestLateMisdirectionWaitsForASuccessor(t *testing.T) {

@@ -1,6 +1,7 @@
 package netsim
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 )
@@ -18,7 +19,8 @@ type Misdirection struct {
 	// Late lets reads see the write at its intended place, as a page cache does, until it and then
 	// a later write to a matching file have been synced. Only then are the intended and the actual
 	// place both found changed. An earlier crash leaves the write at its intended place, because
-	// the loss of the newest write cannot be distinguished from a torn write.
+	// the loss of the newest write cannot be distinguished from a torn write. A write that changes
+	// no byte leaves no trace, so it does not count as a later one.
 	Late bool
 	// Hits is 1 once a write has landed elsewhere.
 	Hits int
@@ -62,7 +64,8 @@ func (f *file) redirect(p []byte, off int64) (*file, int64) {
 		switch {
 		case !strings.Contains(f.name, m.Match):
 		case m.seen != nil:
-			if m.seen.next == nil && len(m.seen.file.n.pending) == 0 {
+			changes := !bytes.Equal(p, f.n.content(int(off), len(p)))
+			if m.seen.next == nil && len(m.seen.file.n.pending) == 0 && changes {
 				m.seen.next, m.seen.nextOff, m.seen.nextLen = f.n, int(off), len(p)
 			}
 		case m.Skip > 0:
