@@ -102,9 +102,12 @@ func (o *op) unqueued(latency time.Duration) bool {
 	return o.group.writeFloor.Explains(latency) && latency < o.targetLatency()
 }
 
-// windowMinimal reports whether a write was sent through a window that cannot shrink any further.
+// windowMinimal reports whether a write was sent through a window that is within one write of its
+// minimum. It may never get closer: the last write overshoots the limit, and scaling what was in
+// flight can then return the same limit again and again.
 func (o *op) windowMinimal() bool {
-	return o.group.writeLimit > 0 && o.group.writeLimit <= minWriteBytes && o.windowUsed <= minWriteBytes+o.smallBytes
+	smallest := minWriteBytes + o.smallBytes
+	return o.group.writeLimit > 0 && o.group.writeLimit <= smallest && o.windowUsed <= smallest+o.smallBytes
 }
 
 // noteExpiry handles an operation that is given up, if its time is over. It may have been canceled,

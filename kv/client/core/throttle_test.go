@@ -61,6 +61,20 @@ func TestWriteLimitGrowsOnSlowMachines(t *testing.T) {
 	require.Equal(t, 24<<10, o.group.writeLimit)
 }
 
+// CORE-43: a limit of 41 KiB admits three writes of 16 KiB. If they take a little longer than the
+// target, scaling them gives the same limit again, so the window never shrinks to its minimum. It
+// must learn all the same that the machines have become slower.
+func TestWindowNearItsMinimumLearnsTheLatency(t *testing.T) {
+	const size = 16<<10 + 10
+	g := &group{writeLimit: 41 << 10}
+	g.writeFloor.Add(0, time.Millisecond)
+	for range 3 {
+		o := &op{group: g, smallBytes: size, windowUsed: 3 * size, deadline: 3 * second}
+		new(writeWindow).observe(0, o, 1170*time.Millisecond, false)
+	}
+	require.Greater(t, g.writeLimit, 4*size)
+}
+
 // CORE-43: a write that has met the target, but waited too long before it was sent, must not shrink
 // the window. The next writes would wait longer, and expire too.
 func TestWriteThatExpiresWithinTheTargetKeepsTheLimit(t *testing.T) {
