@@ -23,7 +23,7 @@ func TestUnit(t *testing.T)    { t.Skip("systemd is not installed\nsecond line")
 func TestSignal(t *testing.T)  { t.Skip("cannot make sure under nohup") }
 func TestHangup(t *testing.T)  { t.Skip("cannot make sure under nohup") }
 func TestMute(t *testing.T)    { t.SkipNow() }
-func TestLong(t *testing.T)    { t.Skip("set HOLDFAST_LONG") }
+func TestLong(t *testing.T)    { t.Skip("set HOLDFAST_TESTS=long") }
 func TestLarge(t *testing.T)   { t.Skip("takes many minutes: make explore") }
 func TestExits(t *testing.T)   { t.Log("last words"); os.Exit(3) }
 `
