@@ -40,7 +40,7 @@ func newGuarded(t *testing.T, nodes int) *guarded {
 		cfg.TLSDir, cfg.Logger = g.keys.of(secure.Node, fmt.Sprint(cfg.Node)), slog.New(slog.NewTextHandler(g.log, nil))
 		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout = 4, "127.0.0.1:0", hang, hang
 	}
-	for id := range g.members {
+	for _, id := range sortedIDs(g.members) {
 		g.start(id, true)
 		g.operators[id] = kvpb.NewClusterClient(g.conn(id, secure.Operator, "o"))
 	}
@@ -107,8 +107,9 @@ func (g *guarded) withToken() *client.Client {
 func errOf[T any](_ T, err error) error { return err }
 
 // ACCESS-2, ACCESS-3, ACCESS-6: all of the Go client works within the grants, and nothing outside.
-func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
-	t.Parallel()
+func TestUsersHaveOnlyTheirPrefixes(t *testing.T) { inVirtualTime(t, testUsersHaveOnlyTheirPrefixes) }
+
+func testUsersHaveOnlyTheirPrefixes(t *testing.T) {
 	g, ctx := newGuarded(t, 3), t.Context()
 	token, v := g.token(), []byte("secret value")
 	for _, c := range []*client.Client{g.withToken(), g.dial(g.keys.of(secure.User, "app"), "")} {
@@ -148,7 +149,10 @@ func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
 // ACCESS-4: open streams and watches lose their permissions, and a node that starts alone knows
 // that.
 func TestRevocationReachesOpenConnections(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRevocationReachesOpenConnections)
+}
+
+func testRevocationReachesOpenConnections(t *testing.T) {
 	g, ctx := newGuarded(t, 3), t.Context()
 	g.token()
 	c, operator := g.withToken(), g.dial(g.keys.of(secure.Operator, "o"), "")
@@ -213,8 +217,9 @@ func (g *guarded) do(role secure.Role, name string, req *kvpb.Request) (resp *kv
 
 // ACCESS-5: the session of another user, which has its saved results, is out of reach even with its
 // ticket. So are the hashes in the metadata group.
-func TestSessionsBelongToTheirUsers(t *testing.T) {
-	t.Parallel()
+func TestSessionsBelongToTheirUsers(t *testing.T) { inVirtualTime(t, testSessionsBelongToTheirUsers) }
+
+func testSessionsBelongToTheirUsers(t *testing.T) {
 	g := newGuarded(t, 1)
 	g.grant("other", "rw", "o/")
 	opened := g.do(secure.User, "app", &kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION, Partition: 1})
@@ -229,8 +234,9 @@ func TestSessionsBelongToTheirUsers(t *testing.T) {
 }
 
 // The certificate of a node that is not a member, as after its removal, reaches no key.
-func TestRemovedNodesReadNoKeys(t *testing.T) {
-	t.Parallel()
+func TestRemovedNodesReadNoKeys(t *testing.T) { inVirtualTime(t, testRemovedNodesReadNoKeys) }
+
+func testRemovedNodesReadNoKeys(t *testing.T) {
 	g := newGuarded(t, 1)
 	resp, err := kvpb.NewKVClient(g.conn(1, secure.Node, "9")).Do(t.Context(), &kvpb.Request{Kind: kvpb.RequestKind_SCAN, Partition: 1})
 	require.NoError(t, err)
@@ -239,8 +245,9 @@ func TestRemovedNodesReadNoKeys(t *testing.T) {
 }
 
 // REDIS-7
-func TestRedisClientsLogIn(t *testing.T) {
-	t.Parallel()
+func TestRedisClientsLogIn(t *testing.T) { inVirtualTime(t, testRedisClientsLogIn) }
+
+func testRedisClientsLogIn(t *testing.T) {
 	g := newGuarded(t, 1)
 	token := g.token()
 	g.act(kvpb.AccessAction_ACCESS_SET_PASSWORD, "user", "app", auth.HashPassword([]byte("sesame")))

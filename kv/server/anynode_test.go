@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/hashing"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -89,6 +90,7 @@ func (p *plainClient) usePartition(partition uint64, value string) {
 // GRPC-5: with more nodes than replicas, each node serves all partitions to a user with a token and
 // a prefix grant, also while replicas move and after a node has died.
 func TestEveryNodeServesEveryKey(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	g := newGuarded(t, 4)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), dial.TokenKey, dial.TokenScheme+g.token())

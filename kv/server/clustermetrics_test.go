@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -36,6 +37,7 @@ func scrape(t *testing.T, s *Server) map[string]float64 {
 // Exactly one node reports the state of the cluster, and it shows a partition without a leader and
 // a silent node, in a cluster of either kind.
 func TestOneNodeReportsTheStateOfTheCluster(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	forPartitions(t, []int{0, 3}, func(t *testing.T, partitions int) {
 		c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0" })
@@ -87,7 +89,10 @@ func TestOneNodeReportsTheStateOfTheCluster(t *testing.T) {
 // MON-3: alerts and dashboard name metrics, and values of their labels, that nodes have. A new name
 // in the code would silence them otherwise.
 func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testAlertsAndDashboardNameWhatNodesReport)
+}
+
+func testAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 	c, k := newCluster(t, 2), newKeyring(t)
 	c.tune = func(cfg *Config) {
 		cfg.Partitions, cfg.MetricsAddress, cfg.TLSDir = 2, "127.0.0.1:0", k.of(secure.Node, fmt.Sprint(cfg.Node))
@@ -125,7 +130,10 @@ func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 // A disk that hangs costs a scrape only the disk's own metrics, and is queried by one scrape at a
 // time.
 func TestADiskThatHangsHidesNoOtherMetrics(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testADiskThatHangsHidesNoOtherMetrics)
+}
+
+func testADiskThatHangsHidesNoOtherMetrics(t *testing.T) {
 	release := make(chan struct{})
 	c := &diskCollector{space: func() (uint64, uint64, error) {
 		<-release

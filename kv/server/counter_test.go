@@ -10,8 +10,9 @@ import (
 )
 
 // Increments of several clients add up, and an impossible one is an error that says why.
-func TestIncrementsAddUp(t *testing.T) {
-	t.Parallel()
+func TestIncrementsAddUp(t *testing.T) { inVirtualTime(t, testIncrementsAddUp) }
+
+func testIncrementsAddUp(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(4))
 	const clients, times = 4, 25
 	var all sync.WaitGroup

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
@@ -75,10 +76,10 @@ func requireAtomicDelete(t *testing.T, cl *client.Client, prefix string, n int) 
 }
 
 func TestRangesAreDeletedAtomically(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for name, layout := range listLayouts {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			c := startCluster(t, 3, layout)
 			cl := c.patientClient()
 			c.awaitLevel()
@@ -90,7 +91,11 @@ func TestRangesAreDeletedAtomically(t *testing.T) {
 
 // The changes of this delete are larger than the history that watches keep in memory.
 func TestAHundredThousandKeysAreDeletedAtomically(t *testing.T) {
-	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, testAHundredThousandKeysAreDeletedAtomically)
+}
+
+func testAHundredThousandKeysAreDeletedAtomically(t *testing.T) {
 	c, _ := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 2 })
 	keys := 100_000
 	if race.Enabled { // Pebble then records a stack trace for each read.
@@ -101,7 +106,10 @@ func TestAHundredThousandKeysAreDeletedAtomically(t *testing.T) {
 
 // The limit applies to all partitions together. No way of deleting all keys ends a lease or a lock.
 func TestLargeRangesAreOnlyDeletedInSteps(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testLargeRangesAreOnlyDeletedInSteps)
+}
+
+func testLargeRangesAreOnlyDeletedInSteps(t *testing.T) {
 	const limit = 200
 	for _, level := range []uint64{feature.LevelBounds, feature.LevelDeletion} {
 		c, via := storeCluster(t, 1, func(cfg *Config) {
@@ -135,7 +143,11 @@ func TestLargeRangesAreOnlyDeletedInSteps(t *testing.T) {
 // TPC-9: a range delete gets its turn, although transactions hold key locks in its range all the
 // time, and they get theirs.
 func TestABusyRangeIsDeleted(t *testing.T) {
-	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, testABusyRangeIsDeleted)
+}
+
+func testABusyRangeIsDeleted(t *testing.T) {
 	c := startCluster(t, 3, listLayouts["key tags"])
 	cl := c.patientClient()
 	c.awaitLevel()

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -37,7 +38,7 @@ func etcdCluster(t *testing.T, nodes int) *cluster {
 // etcdClient returns a client of a keyspace on a node, once that serves it.
 func (c *cluster) etcdClient(id env.NodeID, name string, open dial.Func) etcdtest.Client {
 	if open == nil {
-		open = dial.TCP
+		open = c.env.dial
 	}
 	client := must(etcdtest.Dial(c.servers[id].EtcdAddr(name), open))
 	c.t.Cleanup(client.Close)
@@ -55,10 +56,11 @@ func bothProtocols(t *testing.T, test func(t *testing.T, json bool)) {
 // etcdPut repeats a put that a busy machine has let time out, and returns its revision.
 func etcdPut(t *testing.T, c etcdtest.Client, req *etcdpb.PutRequest) int64 {
 	resp := &etcdpb.PutResponse{}
-	err := c.Call(t.Context(), etcdtest.Put, req, resp)
-	for status.Code(err) == codes.Unavailable {
+	var err error
+	eventually(t, func() bool {
 		err = c.Call(t.Context(), etcdtest.Put, req, resp)
-	}
+		return status.Code(err) != codes.Unavailable
+	}, "the keyspace stays unavailable")
 	require.NoError(t, err)
 	return resp.Header.Revision
 }
@@ -89,7 +91,10 @@ func requireStatus(t *testing.T, err error, code codes.Code, text string) {
 // Goal: keyspaces share nothing with each other or with the native keys, and each lists the nodes
 // that serve it.
 func TestKeyspacesAreIndependentClusters(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testKeyspacesAreIndependentClusters)
+}
+
+func testKeyspacesAreIndependentClusters(t *testing.T) {
 	c := etcdCluster(t, 3)
 	a, b := c.etcdClient(1, "a", nil), c.etcdClient(2, "b", nil)
 	c.put(1, "k", "native")
@@ -118,7 +123,10 @@ func TestKeyspacesAreIndependentClusters(t *testing.T) {
 
 // Goal: a cluster below the feature level says what to do.
 func TestKeyspacesNeedTheirFeatureLevel(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testKeyspacesNeedTheirFeatureLevel)
+}
+
+func testKeyspacesNeedTheirFeatureLevel(t *testing.T) {
 	c := startCluster(t, 1, func(cfg *Config) {
 		withKeyspaces(cfg)
 		cfg.Tuning.MaxLevel = feature.LevelBounds
@@ -194,7 +202,11 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 // Goal: a range of many pages is complete, in one response and as a stream, and a watch that does
 // not read costs little memory and misses nothing (STREAM-6).
 func TestEtcdServesMoreThanItHolds(t *testing.T) {
-	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, testEtcdServesMoreThanItHolds)
+}
+
+func testEtcdServesMoreThanItHolds(t *testing.T) {
 	const keys, size = 96, 256 << 10
 	c := etcdCluster(t, 1)
 	a := c.etcdClient(1, "a", nil)
@@ -232,7 +244,10 @@ func TestEtcdServesMoreThanItHolds(t *testing.T) {
 
 // Goal: an idle watch gets periodic progress, and a lease that is not renewed takes its key along.
 func TestEtcdWatchSeesProgressAndExpiry(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testEtcdWatchSeesProgressAndExpiry)
+}
+
+func testEtcdWatchSeesProgressAndExpiry(t *testing.T) {
 	c, _ := storeCluster(t, 1, func(cfg *Config) {
 		withKeyspaces(cfg)
 		cfg.EtcdProgressInterval = 100 * time.Millisecond
@@ -255,8 +270,9 @@ func TestEtcdWatchSeesProgressAndExpiry(t *testing.T) {
 }
 
 // GATE-2, GATE-3. Method: one node is stopped, and another is killed.
-func TestEtcdClientsAreSentElsewhere(t *testing.T) {
-	t.Parallel()
+func TestEtcdClientsAreSentElsewhere(t *testing.T) { inVirtualTime(t, testEtcdClientsAreSentElsewhere) }
+
+func testEtcdClientsAreSentElsewhere(t *testing.T) {
 	c := etcdCluster(t, 3)
 	var watches [2][]func() (*etcdpb.WatchResponse, error)
 	for id := range env.NodeID(2) {

@@ -98,8 +98,9 @@ func TestEtcdChecksEveryKey(t *testing.T) {
 }
 
 // GATE-1: a watch needs the permission for its whole range, and for as long as it lasts.
-func TestEtcdWatchesNeedPermission(t *testing.T) {
-	t.Parallel()
+func TestEtcdWatchesNeedPermission(t *testing.T) { inVirtualTime(t, testEtcdWatchesNeedPermission) }
+
+func testEtcdWatchesNeedPermission(t *testing.T) {
 	g := newGuardedKeyspaces(t)
 	app, operator := g.etcdClient(1, "a", g.keys.opener(secure.User, "app")), g.etcdClient(1, "a", g.keys.opener(secure.Operator, "o"))
 	for _, req := range []*etcdpb.WatchCreateRequest{{Key: []byte("r/"), RangeEnd: []byte{0}}, {Key: []byte("w/")}, {}} {

@@ -20,7 +20,10 @@ func restoreInto(ctx context.Context, t *testing.T, c *client.Client, pairs []cl
 // A restore keeps TTLs, but no lock. Fencing tokens grow from each cluster to the next, also if
 // both start from the same backup.
 func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRestoredClustersKeepTTLsAndGrowTokens)
+}
+
+func testRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	old := startCluster(t, 1, withPartitions(0)).client(client.Config{})
@@ -61,7 +64,10 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 // Raising the versions of a cluster in use affects all partitions, and a watch that spans the raise
 // reports each write with the version that its writer got.
 func TestRaisingVersionsKeepsWatchesExact(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRaisingVersionsKeepsWatchesExact)
+}
+
+func testRaisingVersionsKeepsWatchesExact(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	c := startCluster(t, 1, withPartitions(2)).client(client.Config{})

@@ -18,8 +18,9 @@ import (
 
 // Goal: GRPC-15, a node without a majority ends the calls that would stay silent, still serves
 // stale reads, and recovers with the cluster. Method: the two other nodes are killed.
-func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
-	t.Parallel()
+func TestANodeWithoutAMajoritySaysSo(t *testing.T) { inVirtualTime(t, testANodeWithoutAMajoritySaysSo) }
+
+func testANodeWithoutAMajoritySaysSo(t *testing.T) {
 	c, clients := storeCluster(t, 3, nil)
 	c.awaitWhole(5)
 	s, ctx := clients[1], t.Context()
@@ -56,8 +57,9 @@ func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 
 // Goal: HUB-6, an old token resumes without a reset after every node has restarted, even across
 // entries whose effect the log does not show.
-func TestWatchesResumeAcrossRestarts(t *testing.T) {
-	t.Parallel()
+func TestWatchesResumeAcrossRestarts(t *testing.T) { inVirtualTime(t, testWatchesResumeAcrossRestarts) }
+
+func testWatchesResumeAcrossRestarts(t *testing.T) {
 	c, clients := storeCluster(t, 3, nil)
 	c.awaitWhole(5)
 	s, ctx := clients[1], t.Context()

@@ -21,8 +21,9 @@ func (c *cluster) gone(key string) {
 
 // Keys in all partitions remain while their lease is renewed, and disappear when it expires. So do
 // keys with their own TTL.
-func TestKeysExpire(t *testing.T) {
-	t.Parallel()
+func TestKeysExpire(t *testing.T) { inVirtualTime(t, testKeysExpire) }
+
+func testKeysExpire(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(4))
 	cl, ctx := c.connect(), t.Context()
 	_, err := cl.Lease(time.Millisecond)

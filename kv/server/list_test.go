@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -52,10 +53,10 @@ func expectedList(all []client.Pair, spec client.ListSpec) (want client.Result) 
 }
 
 func TestListAgreesWithASortedMap(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for name, tune := range listLayouts {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			cl := startCluster(t, 3, tune).patientClient()
 			rng := rand.New(rand.NewPCG(1, 2))
 			key := func(i int) []byte { return fmt.Appendf(nil, "{%c}/%04d", 'a'+i/1200, i) }
@@ -95,6 +96,7 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 // Writers move tokens between keys without a pause, so a List that is not atomic finds too many or
 // too few, and one that can starve does not return. A node is killed meanwhile.
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, name := range []string{"one leader", "all leaders"} {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +136,10 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 }
 
 func TestEveryNodeServesAPlainListCall(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testEveryNodeServesAPlainListCall)
+}
+
+func testEveryNodeServesAPlainListCall(t *testing.T) {
 	c := startCluster(t, 3, listLayouts["all leaders"])
 	cl := c.patientClient()
 	for _, key := range []string{"a/2", "a/1", "a/3", "b"} {
@@ -169,7 +174,10 @@ func TestEveryNodeServesAPlainListCall(t *testing.T) {
 // Below feature level 8, a reader that runs next to DeleteRange sees all keys of a small range, or
 // none.
 func TestSmallRangeIsDeletedAtomically(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testSmallRangeIsDeletedAtomically)
+}
+
+func testSmallRangeIsDeletedAtomically(t *testing.T) {
 	cl := startCluster(t, 3, func(cfg *Config) {
 		cfg.Partitions, cfg.SpreadLeaders, cfg.Tuning.MaxLevel = 8, true, feature.LevelBounds
 	}).patientClient()

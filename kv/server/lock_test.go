@@ -24,8 +24,7 @@ func TestLocksExclude(t *testing.T) {
 		"unsharded": func(*Config) {}, "partitions": func(cfg *Config) { cfg.Partitions = 8 },
 		"key tags": func(cfg *Config) { cfg.Partitions, cfg.KeyTags = 8, true },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			c := startCluster(t, 3, tune)
 			c.awaitLevel()
 			const clients, times = 3, 4
@@ -72,8 +71,9 @@ func TestLocksExclude(t *testing.T) {
 
 // A lock passes on when its holder dies, a client may give up waiting, and a key whose lease does
 // not exist, as after a restore, blocks nobody forever.
-func TestLocksOfTheDeadPassOn(t *testing.T) {
-	t.Parallel()
+func TestLocksOfTheDeadPassOn(t *testing.T) { inVirtualTime(t, testLocksOfTheDeadPassOn) }
+
+func testLocksOfTheDeadPassOn(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	dead, alive := c.connect(), c.connect()
 	o := client.LockOptions{TTL: time.Second}
@@ -163,8 +163,9 @@ func TestRemovedLockKeysAreNoticed(t *testing.T) {
 	}
 }
 
-func TestTryLockDoesNotWait(t *testing.T) {
-	t.Parallel()
+func TestTryLockDoesNotWait(t *testing.T) { inVirtualTime(t, testTryLockDoesNotWait) }
+
+func testTryLockDoesNotWait(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	ctx, cl, o := t.Context(), c.connect(), client.LockOptions{TTL: hang}
 	require.NoError(t, errOf(cl.Put(ctx, []byte("lock/{job}/restored"), []byte("8000000000000001 "))))
@@ -182,8 +183,9 @@ func TestTryLockDoesNotWait(t *testing.T) {
 }
 
 // A waiter whose lease ends during an outage gets the lock afterwards.
-func TestWaitersOutliveAnOutage(t *testing.T) {
-	t.Parallel()
+func TestWaitersOutliveAnOutage(t *testing.T) { inVirtualTime(t, testWaitersOutliveAnOutage) }
+
+func testWaitersOutliveAnOutage(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	cl := c.connect()
 	holder, err := cl.Lock(t.Context(), "job", client.LockOptions{TTL: hang})

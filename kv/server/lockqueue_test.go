@@ -26,8 +26,9 @@ func (c countedConn) Read(p []byte) (int, error) {
 
 // Neither joining a queue nor asking for its holder reads the queue. Method: a queue of more than
 // 50 KB, whose keys have the lease of the holder.
-func TestLongLockQueuesAreNotRead(t *testing.T) {
-	t.Parallel()
+func TestLongLockQueuesAreNotRead(t *testing.T) { inVirtualTime(t, testLongLockQueuesAreNotRead) }
+
+func testLongLockQueuesAreNotRead(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	ctx, o := t.Context(), client.LockOptions{TTL: 100 * hang, Value: []byte("first")}
 	other := c.connect()
@@ -44,7 +45,7 @@ func TestLongLockQueuesAreNotRead(t *testing.T) {
 	cl := c.client(client.Config{
 		RequestTimeout: hang,
 		Dialer: func(ctx context.Context, address string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			conn, err := c.env.dial(ctx, address)
 			return countedConn{conn, &received}, err
 		},
 	})

@@ -26,6 +26,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 // TestMain raises the default of -parallel. The tests mostly wait for elections, leases and disks,
@@ -62,15 +64,19 @@ func eventually(t testing.TB, holds func() bool, msgAndArgs ...any) {
 // dialNode connects to a node until the test ends. Calls wait for the connection, since the first
 // attempt to connect may time out on a busy machine.
 func dialNode(t testing.TB, address string, open dial.Func) *grpc.ClientConn {
+	if open == nil {
+		open = environmentOf(t).dial
+	}
 	conn, err := dial.Node(address, open, grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
 
-// cluster is n nodes on loopback ports with real files.
+// cluster is n nodes with real files, on the network of the test's environment.
 type cluster struct {
 	t       testing.TB
+	env     *environment
 	dir     string
 	members map[env.NodeID]string
 	// reserved are listeners on the members' ports until the nodes use them.
@@ -83,11 +89,11 @@ type cluster struct {
 
 func newCluster(t testing.TB, n int) *cluster {
 	c := &cluster{
-		t: t, dir: t.TempDir(), members: map[env.NodeID]string{}, reserved: map[string]net.Listener{},
+		t: t, env: environmentOf(t), dir: t.TempDir(), members: map[env.NodeID]string{}, reserved: map[string]net.Listener{},
 		servers: map[env.NodeID]*Server{}, clients: map[env.NodeID]kvpb.KVClient{},
 	}
 	for id := env.NodeID(1); id <= env.NodeID(n); id++ {
-		l := testport.Listen(t)
+		l := c.reservePort()
 		address := l.Addr().String()
 		c.members[id], c.reserved[address] = address, l
 		c.clients[id] = kvpb.NewKVClient(dialNode(t, address, nil))
@@ -100,12 +106,22 @@ func newCluster(t testing.TB, n int) *cluster {
 	return c
 }
 
+// reservePort returns a listener on a port that nobody else gets while the test runs.
+func (c *cluster) reservePort() net.Listener {
+	if c.env.memory == nil {
+		return testport.Listen(c.t)
+	}
+	l := must(c.env.listen("tcp", "127.0.0.1:0"))
+	c.t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
 // startCluster starts a new cluster. It does not wait for a leader. tune may be nil.
 func startCluster(t testing.TB, n int, tune func(*Config)) *cluster {
 	t.Helper()
 	c := newCluster(t, n)
 	c.tune = tune
-	for id := range c.members {
+	for _, id := range sortedIDs(c.members) {
 		c.start(id, true)
 	}
 	return c
@@ -115,13 +131,10 @@ func withPartitions(n int) func(*Config) {
 	return func(cfg *Config) { cfg.Partitions = n }
 }
 
-// forPartitions runs a parallel subtest for each number of partitions.
+// forPartitions runs a subtest in virtual time for each number of partitions.
 func forPartitions(t *testing.T, counts []int, test func(t *testing.T, partitions int)) {
 	for _, partitions := range counts {
-		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			t.Parallel()
-			test(t, partitions)
-		})
+		runInVirtualTime(t, fmt.Sprint(partitions, " partitions"), func(t *testing.T) { test(t, partitions) })
 	}
 }
 
@@ -135,15 +148,26 @@ func (c *cluster) config(id env.NodeID, fresh bool) Config {
 				delete(c.reserved, address)
 				return l, nil
 			}
-			return net.Listen(network, address)
+			return c.env.listen(network, address)
 		},
+	}
+	if c.env.memory != nil {
+		cfg.Dial = c.env.dial
+		cfg.Tuning.Clock = new(osio.ClockSince(time.Now())) // The default origin is in real time.
 	}
 	if c.tune != nil {
 		c.tune(&cfg)
 	}
+	adjust := cfg.Tuning.Node
+	cfg.Tuning.Node = func(n *node.Config, deps *node.Deps) {
+		deps.Seed = c.env.nextSeed()
+		if adjust != nil {
+			adjust(n, deps)
+		}
+	}
 	// With the race detector on a busy machine, a round trip often takes longer than the default
 	// election timeout, and no leader would last.
-	if race.Enabled && cfg.ElectionTimeout == 0 {
+	if race.Enabled && c.env.memory == nil && cfg.ElectionTimeout == 0 {
 		cfg.HeartbeatInterval, cfg.ElectionTimeout = 200*time.Millisecond, time.Second
 	}
 	return cfg
@@ -166,6 +190,9 @@ func (c *cluster) startWith(cfg Config) *Server {
 func (c *cluster) client(cfg client.Config) *client.Client {
 	if cfg.Endpoints == nil {
 		cfg.Endpoints = []string{c.members[1]}
+	}
+	if cfg.Dialer == nil && c.env.memory != nil {
+		cfg.Dialer = c.env.dial
 	}
 	cl, err := client.Dial(c.t.Context(), cfg)
 	require.NoError(c.t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -58,7 +59,10 @@ func (c *cluster) written(id env.NodeID) []env.NodeID {
 // Restarted with only its own address, it finds its cluster. When an initial member is removed
 // PEERS follow again.
 func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testNodeJoinsAndPeersFollowTheMembership)
+}
+
+func testNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 	c := newCluster(t, 3)
 	all := c.members
 	for id := env.NodeID(1); id <= 2; id++ {
@@ -134,6 +138,7 @@ func (c *cluster) connected() bool {
 // over, and no client's request is refused or lost. Each leader in turn is stopped and restarted
 // under load.
 func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	c := newCluster(t, 3)
 	leader, endpoints := c.startWithoutTimeouts(), slices.Collect(maps.Values(c.members))
@@ -141,7 +146,7 @@ func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 	var done atomic.Bool
 	var acknowledged atomic.Int64
 	for i := range 4 {
-		cl, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang, Seed: uint64(i + 1)})
+		cl, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, Dialer: c.env.dial, RequestTimeout: hang, Seed: uint64(i + 1)})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, cl.Close()) }()
 		working.Go(func() {

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -18,7 +20,10 @@ import (
 // httpGet fetches a path from the HTTP listener of a node.
 func httpGet(t *testing.T, s *Server, path string) (code int, body string) {
 	t.Helper()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	open := func(ctx context.Context, _, address string) (net.Conn, error) {
+		return environmentOf(t).dial(ctx, address)
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: open}}
 	resp, err := client.Get("http://" + s.MetricsAddr() + path)
 	require.NoError(t, err)
 	defer resp.Body.Close()
@@ -117,7 +122,10 @@ func TestReadyMeansCaughtUpOnce(t *testing.T) {
 // NODE-21: a restarted node is ready only when it has all that was committed before its start, also
 // if its partitions sleep. So a rollout that waits for it never has two nodes behind.
 func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testARolloutHasOneNodeBehindAtATime)
+}
+
+func testARolloutHasOneNodeBehindAtATime(t *testing.T) {
 	c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = 4, "127.0.0.1:0" })
 	c.awaitReady(1, 2, 3)
 	c.awaitWhole(5)
@@ -143,8 +151,9 @@ func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
 }
 
 // NODE-21: a restarted node becomes ready though its partitions slept, and nobody uses them.
-func TestReadyWithSleepingPartitions(t *testing.T) {
-	t.Parallel()
+func TestReadyWithSleepingPartitions(t *testing.T) { inVirtualTime(t, testReadyWithSleepingPartitions) }
+
+func testReadyWithSleepingPartitions(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(4))
 	c.awaitReady(1, 2, 3)
 	c.awaitWhole(5)
@@ -191,8 +200,9 @@ func TestProbesThroughTheLifeOfANode(t *testing.T) {
 }
 
 // SRV-10: a node whose event loop hangs is not alive, one that failed is not ready.
-func TestProbesOfANodeInTrouble(t *testing.T) {
-	t.Parallel()
+func TestProbesOfANodeInTrouble(t *testing.T) { inVirtualTime(t, testProbesOfANodeInTrouble) }
+
+func testProbesOfANodeInTrouble(t *testing.T) {
 	c := newCluster(t, 1)
 	c.tune = func(cfg *Config) { cfg.MetricsAddress = "127.0.0.1:0" }
 	s := c.start(1, true)

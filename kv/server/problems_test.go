@@ -63,8 +63,9 @@ func TestStalledNodeSaysSoUntilItRecovers(t *testing.T) {
 }
 
 // Goal: counters do not vanish from the metrics while the event loop does not respond.
-func TestCountersOutlastTheEventLoop(t *testing.T) {
-	t.Parallel()
+func TestCountersOutlastTheEventLoop(t *testing.T) { inVirtualTime(t, testCountersOutlastTheEventLoop) }
+
+func testCountersOutlastTheEventLoop(t *testing.T) {
 	c := startCluster(t, 1, func(*Config) {})
 	collector := &problemCollector{server: c.servers[1]}
 	collect := func() int {

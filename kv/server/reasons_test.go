@@ -21,8 +21,9 @@ func callFutureMethod(t *testing.T, conn *grpc.ClientConn) error {
 
 // GRPC-12, ACCESS-1: a call that is rejected because of its method has a reason code, and still has
 // the text that released clients match.
-func TestRejectedMethodsHaveAReason(t *testing.T) {
-	t.Parallel()
+func TestRejectedMethodsHaveAReason(t *testing.T) { inVirtualTime(t, testRejectedMethodsHaveAReason) }
+
+func testRejectedMethodsHaveAReason(t *testing.T) {
 	g := newGuarded(t, 1)
 	user, viewer := g.conn(1, secure.User, "app"), g.conn(1, secure.Viewer, "v")
 	watch, err := kvpb.NewKVClient(viewer).Watch(t.Context(), &kvpb.WatchRequest{})
@@ -62,7 +63,10 @@ func TestRejectedMethodsHaveAReason(t *testing.T) {
 }
 
 func TestInsecureNodeReportsAnUnsupportedMethod(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testInsecureNodeReportsAnUnsupportedMethod)
+}
+
+func testInsecureNodeReportsAnUnsupportedMethod(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	require.Equal(t, kvpb.Reason_UNSUPPORTED_METHOD, dial.RejectionReason(callFutureMethod(t, dialNode(t, c.members[1], nil))))
 }
@@ -70,7 +74,10 @@ func TestInsecureNodeReportsAnUnsupportedMethod(t *testing.T) {
 // ACCESS-1: a request that cannot be authorized because it has unknown fields or values is rejected
 // as unsupported. A request for another user's key is not.
 func TestUnknownFieldsAndValuesHaveAReason(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testUnknownFieldsAndValuesHaveAReason)
+}
+
+func testUnknownFieldsAndValuesHaveAReason(t *testing.T) {
 	g := newGuarded(t, 1)
 	user, viewer := kvpb.NewKVClient(g.conn(1, secure.User, "app")), kvpb.NewKVClient(g.conn(1, secure.Viewer, "v"))
 	unknownField := &kvpb.Request{Kind: kvpb.RequestKind_TABLE}

@@ -6,13 +6,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // Goal: a node reports its requests and log commits of the last hour. Method: write, and ask until
 // there is a sample with both.
 func TestNodesReportTheLastHour(t *testing.T) {
-	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, testNodesReportTheLastHour)
+}
+
+func testNodesReportTheLastHour(t *testing.T) {
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.awaitReady(1)

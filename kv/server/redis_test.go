@@ -34,7 +34,7 @@ func forRedis(t testing.TB, nodes int, timeout time.Duration) *cluster {
 }
 
 func (c *cluster) redis(id env.NodeID) *redisClient {
-	conn, err := net.Dial("tcp", c.servers[id].RedisAddr())
+	conn, err := c.env.dial(c.t.Context(), c.servers[id].RedisAddr())
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	return &redisClient{c.t, conn, bufio.NewReader(conn)}
@@ -99,8 +99,9 @@ func (r *redisClient) converse(lines string) {
 }
 
 // REDIS-4: options that cannot be served exactly are refused.
-func TestRedisClientsReadAndWrite(t *testing.T) {
-	t.Parallel()
+func TestRedisClientsReadAndWrite(t *testing.T) { inVirtualTime(t, testRedisClientsReadAndWrite) }
+
+func testRedisClientsReadAndWrite(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.redis(1).converse(`
 		SET a 1 => OK
@@ -167,7 +168,10 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 }
 
 func TestRedisClientsIntroduceThemselves(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisClientsIntroduceThemselves)
+}
+
+func testRedisClientsIntroduceThemselves(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.redis(1).converse(`
 		LPUSH q 1 => -ERR unknown command 'LPUSH': Holdfast stores only strings, and has no lists
@@ -184,8 +188,9 @@ func TestRedisClientsIntroduceThemselves(t *testing.T) {
 		QUIT => OK`)
 }
 
-func TestKeysOfRedisClientsExpire(t *testing.T) {
-	t.Parallel()
+func TestKeysOfRedisClientsExpire(t *testing.T) { inVirtualTime(t, testKeysOfRedisClientsExpire) }
+
+func testKeysOfRedisClientsExpire(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	r := c.redis(1)
 	r.converse(`
@@ -202,8 +207,9 @@ func TestKeysOfRedisClientsExpire(t *testing.T) {
 }
 
 // The usual limit of calls: all clients count one key, and the first one gives it its time.
-func TestRedisClientsLimitCalls(t *testing.T) {
-	t.Parallel()
+func TestRedisClientsLimitCalls(t *testing.T) { inVirtualTime(t, testRedisClientsLimitCalls) }
+
+func testRedisClientsLimitCalls(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	const clients, times = 20, 20
 	var all sync.WaitGroup
@@ -227,7 +233,10 @@ func TestRedisClientsLimitCalls(t *testing.T) {
 
 // REDIS-3: commands of a pipeline on one key take effect in order, whatever is between them.
 func TestPipelinesKeepTheOrderOfEachKey(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testPipelinesKeepTheOrderOfEachKey)
+}
+
+func testPipelinesKeepTheOrderOfEachKey(t *testing.T) {
 	r := forRedis(t, 1, hang).redis(1)
 	var commands, want []string
 	add := func(command, reply string) { commands, want = append(commands, command), append(want, reply) }
@@ -246,7 +255,10 @@ func TestPipelinesKeepTheOrderOfEachKey(t *testing.T) {
 }
 
 func TestRedisTransactionsSpanPartitions(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisTransactionsSpanPartitions)
+}
+
+func testRedisTransactionsSpanPartitions(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	r, other := c.redis(1), c.redis(1)
 	r.converse(`
@@ -303,8 +315,9 @@ func TestRedisTransactionsSpanPartitions(t *testing.T) {
 }
 
 // REDIS-5: counters that are changed by WATCH and EXEC lose no change.
-func TestWatchedCountersAddUp(t *testing.T) {
-	t.Parallel()
+func TestWatchedCountersAddUp(t *testing.T) { inVirtualTime(t, testWatchedCountersAddUp) }
+
+func testWatchedCountersAddUp(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	const clients, times = 3, 10
 	var all sync.WaitGroup
@@ -324,7 +337,10 @@ func TestWatchedCountersAddUp(t *testing.T) {
 }
 
 func TestScansOfRedisClientsFindEachKeyOnce(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testScansOfRedisClientsFindEachKeyOnce)
+}
+
+func testScansOfRedisClientsFindEachKeyOnce(t *testing.T) {
 	r := forRedis(t, 1, hang).redis(1)
 	for i := range 60 {
 		r.do(fmt.Sprintf("SET key:%d v", i), fmt.Sprintf("SET other:%d v", i))
@@ -352,7 +368,10 @@ func TestScansOfRedisClientsFindEachKeyOnce(t *testing.T) {
 // REDIS-6: whatever takes effect while a node stops has been answered, and so has the rest of its
 // pipeline.
 func TestStoppingNodesAnswerRedisClients(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStoppingNodesAnswerRedisClients)
+}
+
+func testStoppingNodesAnswerRedisClients(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	const clients = 4
 	var counts [clients]int
@@ -398,7 +417,10 @@ func TestStoppingNodesAnswerRedisClients(t *testing.T) {
 
 // Increments are applied once each, though answers between the nodes are lost.
 func TestRedisCountersAddUpWhileANodeDies(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisCountersAddUpWhileANodeDies)
+}
+
+func testRedisCountersAddUpWhileANodeDies(t *testing.T) {
 	c := forRedis(t, 3, hang)
 	const clients, times = 3, 40
 	var all sync.WaitGroup
@@ -424,8 +446,9 @@ func TestRedisCountersAddUpWhileANodeDies(t *testing.T) {
 
 // REDIS-1, REDIS-2: without a majority commands are answered, too, and what is said to be not
 // applied never will be.
-func TestRedisClientsLearnTheOutcome(t *testing.T) {
-	t.Parallel()
+func TestRedisClientsLearnTheOutcome(t *testing.T) { inVirtualTime(t, testRedisClientsLearnTheOutcome) }
+
+func testRedisClientsLearnTheOutcome(t *testing.T) {
 	c := forRedis(t, 3, 500*time.Millisecond)
 	r := c.redis(1)
 	eventually(t, func() bool { return r.do("SET a 1")[0] == "OK" })
@@ -455,7 +478,10 @@ func TestRedisClientsLearnTheOutcome(t *testing.T) {
 
 // SRV-11: without certificates only this machine is served.
 func TestRedisClientsAreServedOnlyWhereOthersCannotListen(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisClientsAreServedOnlyWhereOthersCannotListen)
+}
+
+func testRedisClientsAreServedOnlyWhereOthersCannotListen(t *testing.T) {
 	for _, x := range []struct {
 		address          string
 		closed, insecure bool
@@ -495,16 +521,21 @@ func (c *cluster) redisWith(k *keyring, dir string) *redisClient {
 		require.NoError(c.t, err)
 		cfg.Certificates = []tls.Certificate{certificate}
 	}
-	conn, err := tls.Dial("tcp", c.servers[1].RedisAddr(), cfg)
+	plain, err := c.env.dial(c.t.Context(), c.servers[1].RedisAddr())
 	require.NoError(c.t, err)
+	conn := tls.Client(plain, cfg)
 	c.t.Cleanup(func() { _ = conn.Close() })
+	require.NoError(c.t, conn.Handshake())
 	return &redisClient{c.t, conn, bufio.NewReader(conn)}
 }
 
 // SRV-11: in a secure cluster Redis clients need TLS and a certificate that may read and write, and
 // others are told what they lack. While the cluster changes over, they may omit both.
 func TestRedisClientsOfSecureClustersNeedCertificates(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisClientsOfSecureClustersNeedCertificates)
+}
+
+func testRedisClientsOfSecureClustersNeedCertificates(t *testing.T) {
 	k, c := newKeyring(t), newCluster(t, 1)
 	optional := false
 	c.tune = func(cfg *Config) {
@@ -538,7 +569,10 @@ func TestRedisClientsOfSecureClustersNeedCertificates(t *testing.T) {
 
 // A web page that sends commands in the body of a request is disconnected before they are read.
 func TestWebPagesCannotSendRedisCommands(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testWebPagesCannotSendRedisCommands)
+}
+
+func testWebPagesCannotSendRedisCommands(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	r := c.redis(1)
 	_, err := r.conn.Write([]byte("POST / HTTP/1.1\r\nHost: x\r\n\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"))

@@ -35,8 +35,9 @@ func (r *redisClient) requireTTL(key string, want time.Duration) {
 }
 
 // REDIS-3: commands on the whole keyspace take effect in the order of their pipeline.
-func TestRedisKeyspaceCommands(t *testing.T) {
-	t.Parallel()
+func TestRedisKeyspaceCommands(t *testing.T) { inVirtualTime(t, testRedisKeyspaceCommands) }
+
+func testRedisKeyspaceCommands(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -54,11 +55,14 @@ func TestRedisKeyspaceCommands(t *testing.T) {
 	awaitKeyspace("db0:keys=2,expires=1,avg_ttl=0\r\n")
 	r.converse("FLUSHALL ASYNC => OK")
 	awaitKeyspace("")
-	require.Regexp(t, `^\["\d{10}" "\d{1,6}"\]$`, r.do("TIME")[0])
+	require.Regexp(t, `^\["\d{9,10}" "\d{1,6}"\]$`, r.do("TIME")[0])
 }
 
 func TestRedisFlushKeepsDistributedLocks(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisFlushKeepsDistributedLocks)
+}
+
+func testRedisFlushKeepsDistributedLocks(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	store := c.connect()
@@ -83,7 +87,10 @@ func TestRedisFlushKeepsDistributedLocks(t *testing.T) {
 }
 
 func TestRedisCommandsWithThousandsOfKeys(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisCommandsWithThousandsOfKeys)
+}
+
+func testRedisCommandsWithThousandsOfKeys(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	const n = 10_500 // more than a page of KEYS
@@ -102,8 +109,9 @@ func TestRedisCommandsWithThousandsOfKeys(t *testing.T) {
 	require.Equal(t, []string{"17", "17"}, r.do("EXISTS"+keys[:17*7], "EXISTS"+keys[:200*7]))
 }
 
-func TestRedisMGetSeesWholeMSets(t *testing.T) {
-	t.Parallel()
+func TestRedisMGetSeesWholeMSets(t *testing.T) { inVirtualTime(t, testRedisMGetSeesWholeMSets) }
+
+func testRedisMGetSeesWholeMSets(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	writer, reader := c.redis(1), c.redis(1)
@@ -121,7 +129,10 @@ func TestRedisMGetSeesWholeMSets(t *testing.T) {
 }
 
 func TestRedisRenameCopyAndFloatsKeepTheTTL(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisRenameCopyAndFloatsKeepTheTTL)
+}
+
+func testRedisRenameCopyAndFloatsKeepTheTTL(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -147,7 +158,10 @@ func TestRedisRenameCopyAndFloatsKeepTheTTL(t *testing.T) {
 }
 
 func TestRedisAcceptsPastAndDistantExpiryTimes(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisAcceptsPastAndDistantExpiryTimes)
+}
+
+func testRedisAcceptsPastAndDistantExpiryTimes(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -170,7 +184,10 @@ func TestRedisAcceptsPastAndDistantExpiryTimes(t *testing.T) {
 }
 
 func TestRedisEmptyKeyIsAKeyLikeAnyOther(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisEmptyKeyIsAKeyLikeAnyOther)
+}
+
+func testRedisEmptyKeyIsAKeyLikeAnyOther(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1) // two spaces, or one at the end, make an empty argument
@@ -182,7 +199,10 @@ func TestRedisEmptyKeyIsAKeyLikeAnyOther(t *testing.T) {
 
 // REDIS-7: commands on the whole keyspace need permissions on the whole keyspace.
 func TestRedisKeyspaceCommandsRespectGrants(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisKeyspaceCommandsRespectGrants)
+}
+
+func testRedisKeyspaceCommandsRespectGrants(t *testing.T) {
 	g := newGuarded(t, 1)
 	r := g.redisWith(g.keys, "")
 	r.converse(`

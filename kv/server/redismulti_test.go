@@ -15,8 +15,9 @@ import (
 
 // REDIS-5: commands that change the connection are queued like others, and take effect only if the
 // transaction commits. The replies are those of Redis 7.0.
-func TestEveryRedisCommandIsQueued(t *testing.T) {
-	t.Parallel()
+func TestEveryRedisCommandIsQueued(t *testing.T) { inVirtualTime(t, testEveryRedisCommandIsQueued) }
+
+func testEveryRedisCommandIsQueued(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -70,7 +71,10 @@ func TestEveryRedisCommandIsQueued(t *testing.T) {
 
 // A transaction may watch, change and read 1,024 keys each, whether or not they are the same.
 func TestRedisTransactionsReachTheirLimits(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisTransactionsReachTheirLimits)
+}
+
+func testRedisTransactionsReachTheirLimits(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -114,7 +118,10 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 // REDIS-11: commands that read before they write succeed on a key that many clients change, and
 // each sees the effect of the previous one.
 func TestBusyKeysDoNotStarveRedisCommands(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testBusyKeysDoNotStarveRedisCommands)
+}
+
+func testBusyKeysDoNotStarveRedisCommands(t *testing.T) {
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	const clients, times = 48, 10

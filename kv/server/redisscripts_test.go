@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -23,7 +24,10 @@ func eval(script, keysAndArgs string) string {
 
 // REDIS-10
 func TestRedisScriptsRunAsTransactions(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisScriptsRunAsTransactions)
+}
+
+func testRedisScriptsRunAsTransactions(t *testing.T) {
 	const returnOne = "930269f31393d0be681588b6ab08dccee7d6bb67" // the SHA-1 digest of return(1)
 	r := forRedis(t, 1, hang).redis(1)
 	for _, x := range [][2]string{
@@ -76,7 +80,10 @@ func TestRedisScriptsRunAsTransactions(t *testing.T) {
 
 // REDIS-10: each command of a script has the permissions of the caller.
 func TestRedisScriptsHaveThePermissionsOfTheirCaller(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisScriptsHaveThePermissionsOfTheirCaller)
+}
+
+func testRedisScriptsHaveThePermissionsOfTheirCaller(t *testing.T) {
 	g := newGuarded(t, 1)
 	g.grant("other", "rw", "b")
 	app, other := g.redisWith(g.keys, g.keys.of(secure.User, "app")), g.redisWith(g.keys, g.keys.of(secure.User, "other"))
@@ -97,7 +104,11 @@ func TestRedisScriptsHaveThePermissionsOfTheirCaller(t *testing.T) {
 // REDIS-11: scripts on a hot key all succeed, each exactly once, and a failing one takes no other
 // with it.
 func TestRedisScriptsOnAHotKeyAllSucceed(t *testing.T) {
-	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, testRedisScriptsOnAHotKeyAllSucceed)
+}
+
+func testRedisScriptsOnAHotKeyAllSucceed(t *testing.T) {
 	const pipelined = 5
 	clients, rounds := 51, 4
 	if race.Enabled {
@@ -141,7 +152,10 @@ func TestRedisScriptsOnAHotKeyAllSucceed(t *testing.T) {
 
 // REDIS-3
 func TestRedisScriptsKeepTheirPlaceInAPipeline(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRedisScriptsKeepTheirPlaceInAPipeline)
+}
+
+func testRedisScriptsKeepTheirPlaceInAPipeline(t *testing.T) {
 	r := forRedis(t, 1, hang).redis(1)
 	var commands, want []string
 	for i := range 40 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -14,6 +15,7 @@ import (
 // machine, so it has a long one, too. The heartbeat intervals of the others differ so much that
 // they do not campaign at the same time, and split the votes.
 func TestLeaderThatRefusesConnectionsIsReplacedWithoutATimeout(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	c := startCluster(t, 3, func(cfg *Config) {
 		cfg.ElectionTimeout = 2 * time.Second

@@ -136,8 +136,9 @@ func one(t testing.TB, dir, pattern string) string {
 
 // SRV-7: a node with a damaged log starts, sets its data aside, and returns automatically as a
 // voter: with a snapshot and a new replica id.
-func TestDamagedLogHealsByItself(t *testing.T) {
-	t.Parallel()
+func TestDamagedLogHealsByItself(t *testing.T) { inVirtualTime(t, testDamagedLogHealsByItself) }
+
+func testDamagedLogHealsByItself(t *testing.T) {
 	c, victim := filled(t)
 	c.stop(victim)
 	dir := c.config(victim, false).Dir
@@ -155,8 +156,9 @@ func TestDamagedLogHealsByItself(t *testing.T) {
 
 // The same for the engine. The node finds the damage when it starts or while it runs. Then it
 // reports it and is repaired at the next start.
-func TestDamagedEngineHealsByItself(t *testing.T) {
-	t.Parallel()
+func TestDamagedEngineHealsByItself(t *testing.T) { inVirtualTime(t, testDamagedEngineHealsByItself) }
+
+func testDamagedEngineHealsByItself(t *testing.T) {
 	const reason = "is damaged|checksum mismatch" // the engine reports it, or the read fails first
 	c, victim := filled(t)
 	c.stop(victim)
@@ -180,8 +182,9 @@ func TestDamagedEngineHealsByItself(t *testing.T) {
 
 // A restored old copy of a log lacks what the node acknowledged. The engine shows that in the
 // middle of the start, which is repeated with the same host and metrics.
-func TestOldCopyOfALogIsDetected(t *testing.T) {
-	t.Parallel()
+func TestOldCopyOfALogIsDetected(t *testing.T) { inVirtualTime(t, testOldCopyOfALogIsDetected) }
+
+func testOldCopyOfALogIsDetected(t *testing.T) {
 	c, victim := filled(t)
 	c.stop(victim)
 	dir := c.config(victim, false).Dir
@@ -213,8 +216,9 @@ func (c *cluster) meet(id env.NodeID) error {
 
 // A member that lost its disk returns with Rejoin, and not without. If the data is there, Rejoin
 // changes nothing.
-func TestLostDiskComesBackWithRejoin(t *testing.T) {
-	t.Parallel()
+func TestLostDiskComesBackWithRejoin(t *testing.T) { inVirtualTime(t, testLostDiskComesBackWithRejoin) }
+
+func testLostDiskComesBackWithRejoin(t *testing.T) {
 	c, victim := filled(t)
 	c.stop(victim)
 	cfg := c.config(victim, false)
@@ -236,7 +240,10 @@ func TestLostDiskComesBackWithRejoin(t *testing.T) {
 // A cluster of one node with a damaged log cannot be repaired. It stays unavailable and says why,
 // also after restarts, and the damaged data is kept.
 func TestDamagedClusterOfOneStaysUnavailable(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testDamagedClusterOfOneStaysUnavailable)
+}
+
+func testDamagedClusterOfOneStaysUnavailable(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	for i := range 20 {
 		c.put(1, fmt.Sprint("key", i), "v")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
@@ -59,6 +60,7 @@ func backupOf(ctx context.Context, t *testing.T, c *client.Client) (pairs []clie
 // A backup goes into a cluster with other partitions, also after an interruption and beside the
 // crash of a node; versions from before it stay valid.
 func TestRestoreKeepsVersions(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()

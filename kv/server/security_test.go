@@ -56,7 +56,7 @@ func (k *keyring) of(role secure.Role, name string) string {
 func (k *keyring) opener(role secure.Role, name string) dial.Func {
 	credentials, err := secure.Load(k.of(role, name), slog.New(slog.DiscardHandler))
 	require.NoError(k.t, err)
-	return (&dial.Secure{Credentials: credentials}).Open(nil, 0, time.Minute)
+	return (&dial.Secure{Credentials: credentials}).Open(environmentOf(k.t).dial, 0, time.Minute)
 }
 
 // certify gives a node its certificate.

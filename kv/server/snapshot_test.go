@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -18,6 +19,7 @@ import (
 // writes continue. Method: each writer writes rounds, key after key. At any instant the rounds of
 // its keys descend, by at most one in total; any other order is a state that never existed.
 func TestSnapshotsAreOneMoment(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	forPartitions(t, []int{0, 8}, func(t *testing.T, partitions int) {
 		c := startCluster(t, 3, withPartitions(partitions))
@@ -77,8 +79,9 @@ func TestSnapshotsAreOneMoment(t *testing.T) {
 
 // A cluster snapshot does not change, reports what has changed since another snapshot, and reports
 // when it is gone.
-func TestSnapshotsStay(t *testing.T) {
-	t.Parallel()
+func TestSnapshotsStay(t *testing.T) { inVirtualTime(t, testSnapshotsStay) }
+
+func testSnapshotsStay(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(4))
 	cl := c.connect()
 	key := func(i int) []byte { return fmt.Appendf(nil, "%05d", i) }

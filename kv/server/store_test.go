@@ -60,9 +60,9 @@ func storeCluster(t *testing.T, nodes int, tune func(*Config)) (*cluster, map[en
 			tune(cfg)
 		}
 	}
-	for id, address := range c.members {
+	for _, id := range sortedIDs(c.members) {
 		c.start(id, true)
-		clients[id] = newStoreClient(t, dialNode(t, address, nil))
+		clients[id] = newStoreClient(t, dialNode(t, c.members[id], nil))
 	}
 	c.awaitLevel()
 	return c, clients
@@ -208,8 +208,9 @@ func checkStoreRanges(t *testing.T, s storeClient) {
 }
 
 // PLAIN-2: bad requests are rejected with advice, and are marked as not applied.
-func TestStoreRejectsBadRequests(t *testing.T) {
-	t.Parallel()
+func TestStoreRejectsBadRequests(t *testing.T) { inVirtualTime(t, testStoreRejectsBadRequests) }
+
+func testStoreRejectsBadRequests(t *testing.T) {
 	_, via := storeCluster(t, 1, nil)
 	s, ctx, key := via[1], t.Context(), []byte("k")
 	lease, unknown := s.grant(hourMs), putOp("k", "v", "")
@@ -244,7 +245,10 @@ func TestStoreRejectsBadRequests(t *testing.T) {
 
 // A call that needs a higher feature level says how to get it, and the other calls work.
 func TestStoreNamesTheMissingFeatureLevel(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStoreNamesTheMissingFeatureLevel)
+}
+
+func testStoreNamesTheMissingFeatureLevel(t *testing.T) {
 	_, via := storeCluster(t, 1, func(cfg *Config) { cfg.Tuning.MaxLevel = feature.LevelRestore })
 	s, ctx, key := via[1], t.Context(), []byte("k")
 	require.NoError(t, s.put("k", "1", ""))
@@ -269,7 +273,10 @@ func TestStoreNamesTheMissingFeatureLevel(t *testing.T) {
 // PLAIN-2, PLAIN-5: without a majority, calls without a deadline end. A write that is marked as not
 // applied never appears, and any other write is reported as unknown.
 func TestStoreReportsOutcomesWithoutAMajority(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStoreReportsOutcomesWithoutAMajority)
+}
+
+func testStoreReportsOutcomesWithoutAMajority(t *testing.T) {
 	c, via := storeCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.unaryTimeout = 0, time.Second })
 	leader := c.leader()
 	s := via[leader]
@@ -308,8 +315,9 @@ func TestStoreReportsOutcomesWithoutAMajority(t *testing.T) {
 
 // GRPC-10: the values of a transaction count against the node's memory for clients, which is free
 // again afterwards.
-func TestStoreBoundsItsMemory(t *testing.T) {
-	t.Parallel()
+func TestStoreBoundsItsMemory(t *testing.T) { inVirtualTime(t, testStoreBoundsItsMemory) }
+
+func testStoreBoundsItsMemory(t *testing.T) {
 	c, via := storeCluster(t, 1, func(cfg *Config) { cfg.Tuning.MaxHeld = 2 << 20 })
 	s := via[1]
 	var gets []*storepb.Operation

@@ -69,8 +69,9 @@ func TestStoreChecksEveryKey(t *testing.T) {
 
 // ACCESS-7: a lease and its locks belong to the user who created it, and count against that user's
 // quota in every partition.
-func TestStoreLeasesHaveAnOwner(t *testing.T) {
-	t.Parallel()
+func TestStoreLeasesHaveAnOwner(t *testing.T) { inVirtualTime(t, testStoreLeasesHaveAnOwner) }
+
+func testStoreLeasesHaveAnOwner(t *testing.T) {
 	g, ctx := newGuarded(t, 1), t.Context()
 	g.grant("twin", "rw", "a/", "lock/{a/")
 	g.grant("reader", "r", "")
@@ -105,7 +106,10 @@ func TestStoreLeasesHaveAnOwner(t *testing.T) {
 // PLAIN-1, ACCESS-4: a client that loses its permission while it waits for a lock leaves the queue
 // at once, and a watch reveals no further change.
 func TestStoreWaitsEndWithThePermission(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStoreWaitsEndWithThePermission)
+}
+
+func testStoreWaitsEndWithThePermission(t *testing.T) {
 	g, ctx := newGuarded(t, 1), t.Context()
 	app, operator := g.storeAs(t, secure.User, "app"), g.storeAs(t, secure.Operator, "o")
 	must(operator.lock(ctx, "a/job", operator.grant(hourMs), 0))

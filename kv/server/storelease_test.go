@@ -35,7 +35,10 @@ func (s storeClient) fill(lease, prefix string, n int) error {
 // PLAIN-6: whichever call reports the end of a lease, and whichever part has ended first, nothing
 // of the lease is left by then.
 func TestNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testNothingIsLeftOfAStoreLeaseThatHasEnded)
+}
+
+func testNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	notFound := func(err error) { requireRejected(t, err, codes.NotFound, "expired or was revoked") }
@@ -58,7 +61,10 @@ func TestNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 
 // Keys that are attached late go with the lease, and not one TTL later, even if nobody asks.
 func TestLateKeysOfAStoreLeaseEndWithIt(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testLateKeysOfAStoreLeaseEndWithIt)
+}
+
+func testLateKeysOfAStoreLeaseEndWithIt(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	eventually(t, func() bool { // on a busy machine the lease may expire too soon
@@ -73,8 +79,9 @@ func TestLateKeysOfAStoreLeaseEndWithIt(t *testing.T) {
 
 // The calls of the service leave the leases of the Go client alone, and Lease.Close waits for the
 // keys too.
-func TestClosingALeaseDeletesItsKeys(t *testing.T) {
-	t.Parallel()
+func TestClosingALeaseDeletesItsKeys(t *testing.T) { inVirtualTime(t, testClosingALeaseDeletesItsKeys) }
+
+func testClosingALeaseDeletesItsKeys(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	lease := must(cl.Lease(time.Hour))
@@ -89,7 +96,10 @@ func TestClosingALeaseDeletesItsKeys(t *testing.T) {
 }
 
 func TestOrdinaryWritesSpareLeasesAndLocks(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testOrdinaryWritesSpareLeasesAndLocks)
+}
+
+func testOrdinaryWritesSpareLeasesAndLocks(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	lease := s.grant(hourMs)
@@ -122,7 +132,10 @@ func TestOrdinaryWritesSpareLeasesAndLocks(t *testing.T) {
 // In a restored cluster all locks are free, and no former guard holds. A lease keeps its keys until
 // it is revoked, or its client learns that it has ended.
 func TestRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRestoredLocksAreFreeAndRestoredLeasesEnd)
+}
+
+func testRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	old, ctx, oldClient := via[1], t.Context(), c.patientClient()
 	revoked, renewed := old.grant(hourMs), old.grant(hourMs)
@@ -153,7 +166,10 @@ func TestRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
 
 // A client that can hold fewer operations than a lease has partitions can still close the lease.
 func TestASmallClientClosesALeaseInManyPartitions(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testASmallClientClosesALeaseInManyPartitions)
+}
+
+func testASmallClientClosesALeaseInManyPartitions(t *testing.T) {
 	c, via := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 8 })
 	lease := must(c.client(client.Config{RequestTimeout: hang, MaxOutstanding: 2, MaxQueued: 1}).Lease(time.Hour))
 	for i := range 40 {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
@@ -42,9 +41,17 @@ func (s storeClient) unlock(name, lease string, token uint64) (*storepb.UnlockRe
 
 // lockLater waits for a lock in the background. The function that it returns waits for the result.
 func (s storeClient) lockLater(ctx context.Context, name, lease string) func() (*storepb.LockResponse, error) {
-	result := sync.OnceValues(func() (*storepb.LockResponse, error) { return s.lock(ctx, name, lease, hourMs) })
-	go func() { _, _ = result() }()
-	return result
+	var resp *storepb.LockResponse
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		resp, err = s.lock(ctx, name, lease, hourMs)
+	}()
+	return func() (*storepb.LockResponse, error) {
+		<-done
+		return resp, err
+	}
 }
 
 // PLAIN-3: a lease covers keys in all partitions, whichever nodes the calls use.
@@ -84,8 +91,9 @@ func checkStoreLease(t *testing.T, a, b storeClient) {
 
 // A lease that is not renewed takes its keys and locks with it, and so does one that has lost a
 // part.
-func TestStoreLeasesEnd(t *testing.T) {
-	t.Parallel()
+func TestStoreLeasesEnd(t *testing.T) { inVirtualTime(t, testStoreLeasesEnd) }
+
+func testStoreLeasesEnd(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx := via[1], t.Context()
 	eventually(t, func() bool { // on a busy machine the lease may expire too soon
@@ -110,7 +118,10 @@ func TestStoreLeasesEnd(t *testing.T) {
 // Locks of the service and of the Go client share one queue, one sequence of tokens, and the value
 // of the holder.
 func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStoreLocksShareTheQueueWithTheGoClient)
+}
+
+func testStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	first := must(cl.Lock(ctx, "job", client.LockOptions{TTL: time.Hour, Value: []byte("go")}))
@@ -143,8 +154,9 @@ func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
 
 // PLAIN-4: however a wait ends, it leaves no key in the queue, although the lease lives on. Calls
 // that are canceled at any stage never release the lock of the holder.
-func TestStoreWaitersLeaveTheQueue(t *testing.T) {
-	t.Parallel()
+func TestStoreWaitersLeaveTheQueue(t *testing.T) { inVirtualTime(t, testStoreWaitersLeaveTheQueue) }
+
+func testStoreWaitersLeaveTheQueue(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	held, lease := must(s.lock(ctx, "job", s.grant(hourMs), 1)), s.grant(hourMs)
@@ -183,13 +195,16 @@ func TestStoreWaitersLeaveTheQueue(t *testing.T) {
 // PLAIN-4: a waiter that has lost its connection keeps its place long enough to repeat the call,
 // but does not block the queue for the life of its lease.
 func TestADisconnectedWaiterKeepsItsPlaceForAWhile(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testADisconnectedWaiterKeepsItsPlaceForAWhile)
+}
+
+func testADisconnectedWaiterKeepsItsPlaceForAWhile(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	must(s.lock(ctx, "job", s.grant(hourMs), 0))
 	var socket atomic.Pointer[net.Conn]
 	conn := dialNode(t, c.members[1], func(ctx context.Context, address string) (net.Conn, error) {
-		opened, err := dial.TCP(ctx, address)
+		opened, err := c.env.dial(ctx, address)
 		socket.Store(&opened)
 		return opened, err
 	})
@@ -205,8 +220,9 @@ func TestADisconnectedWaiterKeepsItsPlaceForAWhile(t *testing.T) {
 
 // PLAIN-3, PLAIN-5: a lock outlives the node that granted it, and a stopping node sends its waiters
 // to other nodes instead of waiting for them.
-func TestStoreLocksSurviveTheirNode(t *testing.T) {
-	t.Parallel()
+func TestStoreLocksSurviveTheirNode(t *testing.T) { inVirtualTime(t, testStoreLocksSurviveTheirNode) }
+
+func testStoreLocksSurviveTheirNode(t *testing.T) {
 	c, via := storeCluster(t, 3, nil)
 	c.awaitWhole(5)
 	ctx, cl := t.Context(), c.patientClient()
@@ -238,7 +254,10 @@ func TestStoreLocksSurviveTheirNode(t *testing.T) {
 // PLAIN-4: a repeated call keeps the place and the token of its lease, whatever becomes of the
 // earlier calls.
 func TestRepeatedLockCallsKeepTheirPlace(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRepeatedLockCallsKeepTheirPlace)
+}
+
+func testRepeatedLockCallsKeepTheirPlace(t *testing.T) {
 	c, via := storeCluster(t, 1, nil)
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	holder, lease := s.grant(hourMs), s.grant(hourMs)
@@ -286,8 +305,9 @@ func TestRepeatedLockCallsKeepTheirPlace(t *testing.T) {
 }
 
 // Clients of different nodes that change a counter under a lock lose no update.
-func TestStoreLocksExcludeEachOther(t *testing.T) {
-	t.Parallel()
+func TestStoreLocksExcludeEachOther(t *testing.T) { inVirtualTime(t, testStoreLocksExcludeEachOther) }
+
+func testStoreLocksExcludeEachOther(t *testing.T) {
 	_, via := storeCluster(t, 3, nil)
 	const perNode, rounds = 3, 4
 	var workers sync.WaitGroup

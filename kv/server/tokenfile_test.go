@@ -15,7 +15,10 @@ import (
 // A client whose token is retired while its token file is empty waits for the new token. Its
 // watches, writes and unary calls then continue.
 func TestClientsOutliveTheReplacementOfTheirToken(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testClientsOutliveTheReplacementOfTheirToken)
+}
+
+func testClientsOutliveTheReplacementOfTheirToken(t *testing.T) {
 	g, ctx := newGuarded(t, 1), t.Context()
 	g.grant("app", "r", "")
 	g.token()

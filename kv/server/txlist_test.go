@@ -26,7 +26,10 @@ func book(t *testing.T, c *client.Client, prefix, name string, seats int) error 
 // Concurrent transactions that count a range before they insert into it never exceed their bound.
 // They write different keys, so only the protection against phantoms makes them conflict.
 func TestRangeTransactionsHaveNoPhantoms(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRangeTransactionsHaveNoPhantoms)
+}
+
+func testRangeTransactionsHaveNoPhantoms(t *testing.T) {
 	for _, partitions := range []int{0, 8} {
 		c := startCluster(t, 1, withPartitions(partitions)).patientClient()
 		var wg sync.WaitGroup
@@ -47,7 +50,10 @@ func TestRangeTransactionsHaveNoPhantoms(t *testing.T) {
 // A read-only transaction notices a key that was inserted between its lists, and is validated
 // without a write to any log.
 func TestReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testReadOnlyListsAreConsistentWithoutWriting)
+}
+
+func testReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
 	nodes := startCluster(t, 1, withPartitions(8))
 	writer := nodes.patientClient()
 	reader := nodes.patientClient()
@@ -77,7 +83,10 @@ func TestReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
 }
 
 func TestRangeTransactionsNeedTheirFeatureLevel(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRangeTransactionsNeedTheirFeatureLevel)
+}
+
+func testRangeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	for _, partitions := range []int{0, 4} {
 		c := startCluster(t, 3, func(cfg *Config) { cfg.Partitions, cfg.Tuning.MaxLevel = partitions, feature.LevelExpiry }).patientClient()
 		err := book(t, c, "seat/", "1", 5)
@@ -87,7 +96,10 @@ func TestRangeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 }
 
 func TestUsersListOnlyTheirPrefixesInTransactions(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testUsersListOnlyTheirPrefixesInTransactions)
+}
+
+func testUsersListOnlyTheirPrefixesInTransactions(t *testing.T) {
 	g := newGuarded(t, 1)
 	g.token()
 	c := g.withToken()

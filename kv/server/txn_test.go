@@ -14,8 +14,9 @@ import (
 
 // Transfers between accounts in several partitions are applied once each, and every read of all
 // accounts has the same sum, while a node is killed and comes back.
-func TestTransfersKeepTheSum(t *testing.T) {
-	t.Parallel()
+func TestTransfersKeepTheSum(t *testing.T) { inVirtualTime(t, testTransfersKeepTheSum) }
+
+func testTransfersKeepTheSum(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(8))
 	reader := c.patientClient()
 	const accounts, clients, times, each = 6, 3, 12, 100
@@ -83,8 +84,9 @@ func TestTransfersKeepTheSum(t *testing.T) {
 }
 
 // The guard of a lock works in a transaction with keys of other partitions.
-func TestGuardedTransaction(t *testing.T) {
-	t.Parallel()
+func TestGuardedTransaction(t *testing.T) { inVirtualTime(t, testGuardedTransaction) }
+
+func testGuardedTransaction(t *testing.T) {
 	cl := startCluster(t, 1, withPartitions(8)).patientClient()
 	l, err := cl.Lock(t.Context(), "job", client.LockOptions{TTL: hang})
 	require.NoError(t, err)

@@ -70,7 +70,10 @@ func TestTransactionsReadMoreKeysThanTheyMayWrite(t *testing.T) {
 
 // A large batch of gets falls back to key locks if its keys keep changing, even within one group.
 func TestLargeReadsOfOneGroupAreAtomic(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testLargeReadsOfOneGroupAreAtomic)
+}
+
+func testLargeReadsOfOneGroupAreAtomic(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.awaitLevel()
 	cl := c.patientClient()
@@ -94,7 +97,10 @@ func TestLargeReadsOfOneGroupAreAtomic(t *testing.T) {
 // A transaction has 1,024 writes through every API. At level 7 it has 128, and the commands that
 // need not be atomic still work.
 func TestLargeTransactionsNeedTheirFeatureLevel(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testLargeTransactionsNeedTheirFeatureLevel)
+}
+
+func testLargeTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	for _, level := range []uint64{feature.LevelBounds, feature.LevelDeletion} {
 		c := startCluster(t, 1, func(cfg *Config) {
 			cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout, cfg.Tuning.MaxLevel = 4, "127.0.0.1:0", hang, hang, level

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -96,6 +97,7 @@ func (w *watched) follow(cl *client.Client, keys, last int, began chan struct{})
 // A watch sees each change of each key once and in order, while each node restarts in turn, and
 // resumes from a token (CORE-22, REP-19). Method: ascending numbers under some keys.
 func TestWatchesMissNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	forPartitions(t, []int{0, 4}, func(t *testing.T, partitions int) {
 		c := startCluster(t, 3, withPartitions(partitions))
@@ -132,8 +134,9 @@ func TestWatchesMissNothing(t *testing.T) {
 }
 
 // Clients in other languages watch through any node, and learn that it stops.
-func TestWatchesThroughAnyNode(t *testing.T) {
-	t.Parallel()
+func TestWatchesThroughAnyNode(t *testing.T) { inVirtualTime(t, testWatchesThroughAnyNode) }
+
+func testWatchesThroughAnyNode(t *testing.T) {
 	c := startCluster(t, 3, withPartitions(4))
 	c.awaitLevel()
 	cl := c.connect()
@@ -198,7 +201,10 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 
 // A client that can hold fewer operations than the cluster has partitions can still watch them all.
 func TestASmallClientWatchesManyPartitions(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testASmallClientWatchesManyPartitions)
+}
+
+func testASmallClientWatchesManyPartitions(t *testing.T) {
 	c, via := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 8 })
 	require.NoError(t, via[1].fill("", "k/", 40))
 	small := c.client(client.Config{RequestTimeout: hang, MaxOutstanding: 2, MaxQueued: 1})

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -40,7 +42,8 @@ type Result struct {
 	scenario.Result
 	Variant Variant
 	// Calls says whether a gRPC method or a Redis command has succeeded at least once. It has the
-	// full name of each method that was called, and "Redis NAME" for each command that is known.
+	// full name of each method that was called, "Redis NAME" for each command that is known, and names
+	// that begin with "etcd" for the methods and protocols of etcd's API.
 	Calls map[string]bool
 }
 
@@ -78,31 +81,32 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 
 // executeOne runs one cluster. If restore is not nil, it is restored before the workloads start.
 func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) *execution {
-	for attempt := 1; ; attempt++ {
+	// An abandoned attempt never ends, so nothing else orders its store before the load below.
+	var last atomic.Pointer[execution]
+	stuck, frozen := bubble.Run(t, func(*testing.T) {
 		r := &Run{Plan: p, Variant: *o.Variant, course: events.NewLog(events.DefaultLimit), calls: map[string]bool{}}
 		e := &execution{Run: r, options: o, restore: restore}
-		stuck, frozen := inBubble(t, e.execute)
-		e.removeTempDirs(t)
-		// A frozen run has no history, since its clients cannot be asked for it.
-		switch {
-		case frozen == nil:
-			if stuck != nil && !e.Violated() {
-				e.Violate(verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
-			}
-			e.checkClients()
-		case !frozen.inLibrary():
-			e.Violate(verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", frozen))
-		case attempt < maxAttempts:
-			continue
-		default:
-			e.Undecided("virtual time has stopped for a library's mutex:\n%v", frozen)
+		if abandoned := last.Swap(e); abandoned != nil {
+			abandoned.removeTempDirs(t)
 		}
-		return e
+		e.execute()
+	})
+	e := last.Load()
+	e.removeTempDirs(t)
+	// A frozen run has no history, since its clients cannot be asked for it.
+	switch {
+	case frozen == nil:
+		if stuck != nil && !e.Violated() {
+			e.Violate(verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
+		}
+		e.checkClients()
+	case frozen.InLibrary():
+		e.Undecided("virtual time has stopped for a library's mutex:\n%v", frozen)
+	default:
+		e.Violate(verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", frozen))
 	}
+	return e
 }
-
-// maxAttempts is how often a run is executed if a library's mutex freezes it.
-const maxAttempts = 3
 
 func (r *Run) removeTempDirs(t *testing.T) {
 	r.mu.Lock()
@@ -297,7 +301,7 @@ func (e *execution) bounded(whole context.Context, name string, step func(contex
 	select {
 	case err = <-done:
 	case <-time.After(e.RecoveryBound() + stopTimeout):
-		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubbleStacks())
+		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubble.Stacks())
 	}
 	if err != nil && whole.Err() == nil {
 		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, describe(e.Cluster)))
@@ -314,7 +318,7 @@ func (e *execution) await(what string, closeIt func()) {
 	select {
 	case <-done:
 	case <-time.After(stopTimeout):
-		e.Report(verdict.Violationf(OracleShutdown, "hangs", "closing %s took more than %v:\n%s", what, stopTimeout, bubbleStacks()))
+		e.Report(verdict.Violationf(OracleShutdown, "hangs", "closing %s took more than %v:\n%s", what, stopTimeout, bubble.Stacks()))
 	}
 }
 
@@ -339,9 +343,9 @@ func (e *execution) shutDown(n *nemesis) {
 	// need their time now. Without running nodes that costs nothing.
 	time.Sleep(2 * stopTimeout)
 	if left := e.processes.Load(); left > 0 {
-		e.Report(verdict.Violationf(OracleShutdown, "hangs", "%d servers never finished stopping:\n%s", left, bubbleStacks()))
+		e.Report(verdict.Violationf(OracleShutdown, "hangs", "%d servers never finished stopping:\n%s", left, bubble.Stacks()))
 	}
-	e.leftovers = bubbleStacks()
+	e.leftovers = bubble.Stacks()
 }
 
 // checkClients checks what the clients saw.

@@ -27,6 +27,9 @@ const (
 	OracleNodeFailure = "node-failure"
 	// OracleShutdown requires that nodes and clients stop in time, and release everything.
 	OracleShutdown = "shutdown"
+	// OracleDeadlock requires that no goroutine waits for a mutex whose holder waits for something
+	// else, such as the network, a timer or another mutex.
+	OracleDeadlock = "deadlock"
 )
 
 // Run is a run in progress. Activities use it to reach the cluster and to report what they find.

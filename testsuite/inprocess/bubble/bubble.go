@@ -1,4 +1,4 @@
-package inprocess
+package bubble
 
 import (
 	"regexp"
@@ -11,29 +11,38 @@ import (
 	"time"
 )
 
-// OracleDeadlock requires that no goroutine waits for a mutex whose holder waits for something
-// else, such as the network, a timer or another mutex.
-const OracleDeadlock = "deadlock"
-
 // lookEvery is the real time between two looks at a bubble that has not ended.
 const lookEvery = 3 * time.Second
 
-// inBubble runs f in virtual time. If goroutines remain blocked forever, synctest panics with an
-// error, which inBubble returns as stuck. If the bubble freezes, inBubble abandons its goroutines.
-func inBubble(t *testing.T, f func()) (stuck any, frozen freeze) {
+// maxAttempts is how often a function is run if a library's mutex freezes it.
+const maxAttempts = 3
+
+// Run runs f in virtual time. If goroutines remain blocked forever, synctest panics with an error,
+// which Run returns as stuck. If the bubble freezes, Run abandons its goroutines. A freeze in a
+// library says nothing about f, so Run then calls f again in a new bubble.
+func Run(t *testing.T, f func(*testing.T)) (stuck any, frozen Freeze) {
+	for attempt := 1; ; attempt++ {
+		stuck, frozen = runOnce(t, f)
+		if !frozen.InLibrary() || attempt == maxAttempts {
+			return stuck, frozen
+		}
+	}
+}
+
+func runOnce(t *testing.T, f func(*testing.T)) (stuck any, frozen Freeze) {
 	name, ended := make(chan string, 1), make(chan any, 1)
 	var advanced atomic.Bool
 	go func() {
 		defer func() { ended <- recover() }()
-		synctest.Test(t, func(*testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			name <- ownBubble()
 			notePassingTime(&advanced, maxPulses)
-			f()
+			f(t)
 		})
 	}()
 	bubble := <-name
 	// The mutex may be held outside the bubble for a moment, so one look is not enough.
-	for before := freeze(nil); ; before = frozen {
+	for before := Freeze(nil); ; before = frozen {
 		select {
 		case stuck = <-ended:
 			return stuck, nil
@@ -67,9 +76,9 @@ func notePassingTime(advanced *atomic.Bool, pulses int) {
 	}
 }
 
-// freeze has the stacks of the goroutines that wait for a mutex in a bubble whose other goroutines
+// Freeze has the stacks of the goroutines that wait for a mutex in a bubble whose other goroutines
 // are all durably blocked. Virtual time cannot advance then, so nothing will wake any of them.
-type freeze []string
+type Freeze []string
 
 var (
 	waitsForMutex = regexp.MustCompile(`^goroutine \d+ .*\[sync\.(RW)?Mutex\.R?Lock`)
@@ -77,7 +86,7 @@ var (
 )
 
 // freezeOf returns nil unless the stacks of a bubble show that it is frozen.
-func freezeOf(stacks []string) (f freeze) {
+func freezeOf(stacks []string) (f Freeze) {
 	for _, stack := range stacks {
 		switch header, _, _ := strings.Cut(stack, "\n"); {
 		case waitsForMutex.MatchString(header):
@@ -89,10 +98,10 @@ func freezeOf(stacks []string) (f freeze) {
 	return f
 }
 
-// inLibrary reports whether one of the mutexes belongs to another module. gRPC, for one, holds the
+// InLibrary reports whether one of the mutexes belongs to another module. gRPC, for one, holds the
 // mutex of a stream while it reconnects, which is harmless in real time. A sync.Once counts as a
 // library's too, since another run may be executing it.
-func (f freeze) inLibrary() bool {
+func (f Freeze) InLibrary() bool {
 	return slices.ContainsFunc(f, func(stack string) bool {
 		for _, line := range strings.Split(stack, "\n")[1:] {
 			if !locking.MatchString(line) {
@@ -106,7 +115,7 @@ func (f freeze) inLibrary() bool {
 // locking matches the lines of a stack that are above the caller of Lock, and those with a file.
 var locking = regexp.MustCompile(`^(\t|runtime\.|sync\.|internal/sync\.)`)
 
-func (f freeze) String() string { return strings.Join(f[:min(len(f), maxStacks)], "\n\n") }
+func (f Freeze) String() string { return strings.Join(f[:min(len(f), maxStacks)], "\n\n") }
 
 // maxStacks is the number of goroutines that a violation shows.
 const maxStacks = 12
@@ -133,9 +142,9 @@ func stacksOf(bubble string) []string {
 	}
 }
 
-// bubbleStacks returns the stacks of some other goroutines of the caller's bubble, newest first, to
+// Stacks returns the stacks of some other goroutines of the caller's bubble, newest first, to
 // explain a violation.
-func bubbleStacks() string {
+func Stacks() string {
 	stacks := slices.DeleteFunc(stacksOf(ownBubble()), func(stack string) bool {
 		return strings.Contains(stack, "synctest.Run") || strings.Contains(stack, "testingSynctestTest(")
 	})

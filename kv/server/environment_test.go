@@ -1,0 +1,87 @@
+package server
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+)
+
+// environment is what the nodes and clients of one test share.
+type environment struct {
+	// memory is the network of a test in virtual time. It is nil for loopback sockets.
+	memory *memnet.Process
+
+	mu sync.Mutex
+	// seeds depends only on the name of the test, so its nodes draw the same timeouts in each run.
+	seeds *rand.Rand
+}
+
+// environments has the environment of each running test.
+var environments sync.Map
+
+func environmentOf(t testing.TB) *environment {
+	fresh := &environment{seeds: rand.New(rand.NewPCG(xxhash.Sum64String(t.Name()), 0))}
+	e, known := environments.LoadOrStore(t, fresh)
+	if !known {
+		t.Cleanup(func() { environments.Delete(t) })
+	}
+	return e.(*environment)
+}
+
+func (e *environment) nextSeed() uint64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.seeds.Uint64()
+}
+
+func (e *environment) listen(network, address string) (net.Listener, error) {
+	if e.memory != nil {
+		return e.memory.Listen(network, address)
+	}
+	return net.Listen(network, address)
+}
+
+func (e *environment) dial(ctx context.Context, address string) (net.Conn, error) {
+	if e.memory != nil {
+		return e.memory.Dial(ctx, address)
+	}
+	return dial.TCP(ctx, address)
+}
+
+// linkDelay makes every call take some virtual time. Otherwise a loop of calls would keep all
+// timers from firing.
+const linkDelay = 500 * time.Microsecond
+
+// inVirtualTime runs a test in parallel with the others, in a bubble of testing/synctest. Its
+// clusters have real files, and a network in memory. However busy the machine is, no timeout
+// expires early. The test cannot have subtests, or use sockets. A test with continuous load, or of
+// what the operating system does, belongs in real time.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	stuck, frozen := bubble.Run(t, func(t *testing.T) {
+		network := memnet.New(memnet.Options{})
+		network.SetLinks(func(memnet.Route) memnet.Link { return memnet.Link{Delay: linkDelay} })
+		environmentOf(t).memory = network.Start(netip.MustParseAddr("127.0.0.1"))
+		// Time stops when the test ends, so goroutines that end with a timeout need their time.
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		test(t)
+	})
+	require.Nil(t, frozen, "all goroutines are blocked, and these wait for a mutex:\n%v", frozen)
+	require.Nil(t, stuck, "goroutines have outlived the test")
+}
+
+// runInVirtualTime runs a subtest in a bubble of its own.
+func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
+}
