@@ -17,6 +17,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
@@ -25,11 +27,11 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
-// gateSeeds is the number of seeds that run by default.
-const gateSeeds = 24
+// fullInProcessSeeds is the number of seeds at the full size.
+const fullInProcessSeeds = 24
 
 // scenes are the counters of situations that the runs draw on purpose. Each occurs in several of
-// any gateSeeds seeds.
+// any fullInProcessSeeds seeds.
 var scenes = []string{
 	"Store calls repeated on another node", "Store watch responses", "responses of Store compared with a model",
 	"Store leases renewed", "Store leases revoked", "transactions with several keys of a Store lease",
@@ -41,14 +43,18 @@ var scenes = []string{
 }
 
 // checks are the counters of activities that give up at an error, since faults may explain it. If
-// one of them always gave up, it would find nothing. Each occurs in several of the default seeds.
+// one of them always gave up, it would find nothing. Each occurs in several of the first seeds.
 var checks = []string{
 	"calls rightly allowed", "calls rightly denied", "keys checked for read permission", "front ends toured",
 	"permissions withdrawn while a call relied on them", "lists of users restored", "CAs replaced",
 	"Redis replies predicted", "keys of large Redis commands compared", "deletions of all keys", "invalid requests rejected",
 	"increments confirmed by a node that was stopped", "metrics checked", "statuses checked", "nodes that released all memory",
 	"nodes whose settings were checked", "data directories verified", "recoveries checked", "clusters recovered",
-	"writes that had to survive a recovery", plan.CounterTriggered,
+	"writes that had to survive a recovery", plan.CounterTriggered, "etcd responses checked", "etcd watches checked",
+	"clusters at the highest feature level", "upgrades confirmed", "calls abandoned on open connections",
+	"calls while permissions changed", "changes of health seen", "connections broken at a random byte",
+	"connections that were slow to open", "connections timed out", "leaders seen", "log entries compared",
+	"nodes that were ready after healing", "scheduled backups checked", "unsynced sectors and names lost",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
@@ -56,12 +62,10 @@ func inProcessSeeds(t *testing.T) (first, last uint64) {
 	text := os.Getenv("HOLDFAST_IN_PROCESS")
 	switch {
 	case text != "":
-	case testing.Short(), race.Enabled:
-		return 1, 4
-	case os.Getenv("HOLDFAST_LONG") != "":
-		return 1, 500
+	case race.Enabled:
+		return 1, testsize.Pick[uint64](2, 4, 4)
 	default:
-		return 1, gateSeeds
+		return 1, testsize.Pick[uint64](4, fullInProcessSeeds, 500)
 	}
 	from, to, isRange := strings.Cut(text, "-")
 	if !isRange {
@@ -85,15 +89,15 @@ func TestChaosInProcess(t *testing.T) {
 	)
 	t.Cleanup(func() { // after the subtests
 		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
-		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
+		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+min(3, len(seeds)/2+1) {
 			t.Error("most runs tested less than they were meant to")
 		}
-		if !t.Failed() && len(seeds) >= gateSeeds {
+		if !t.Failed() && len(seeds) >= fullInProcessSeeds {
 			for _, counter := range scenes {
 				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
 			}
 		}
-		if !t.Failed() && hasDefaultSeeds(seeds) {
+		if !t.Failed() && hasFullSeeds(seeds) {
 			for _, counter := range checks {
 				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
 			}
@@ -118,8 +122,8 @@ func TestChaosInProcess(t *testing.T) {
 	}
 }
 
-func hasDefaultSeeds(seeds map[uint64]map[string]bool) bool {
-	for seed := range uint64(gateSeeds) {
+func hasFullSeeds(seeds map[uint64]map[string]bool) bool {
+	for seed := range uint64(fullInProcessSeeds) {
 		if seeds[seed+1] == nil {
 			return false
 		}
@@ -127,8 +131,8 @@ func hasDefaultSeeds(seeds map[uint64]map[string]bool) bool {
 	return true
 }
 
-// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none
-// of the runs. seeds has Result.Calls for each seed.
+// requireAllCallsExercised fails for each gRPC method, Redis command and call of etcd's API that
+// has succeeded in none of the runs. seeds has Result.Calls for each seed.
 func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	succeeded := map[string]bool{}
 	for _, file := range []protoreflect.FileDescriptor{kvpb.File_kv_kvpb_kvpb_proto, storepb.File_kv_kvpb_storepb_holdfast_proto} {
@@ -138,6 +142,12 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 				succeeded[fmt.Sprintf("/%s/%s", service.FullName(), service.Methods().Get(j).Name())] = false
 			}
 		}
+	}
+	for _, m := range []etcdtest.Method{
+		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch,
+		etcdtest.Grant, etcdtest.Revoke, etcdtest.KeepAlive, etcdtest.TimeToLive, etcdtest.Leases,
+	} {
+		succeeded["etcd "+m.Name] = false
 	}
 	for _, calls := range seeds {
 		for name, ok := range calls {

@@ -29,6 +29,8 @@ const OracleEtcd = "etcd"
 const (
 	// etcdCalls is about how many calls are made until healing.
 	etcdCalls = 150
+	// etcdCallsAfterHealing makes up for the calls that the faults have let fail, which are most.
+	etcdCallsAfterHealing = 400
 	// maxInDoubt is the number of writes with an unknown outcome after which only reads follow.
 	maxInDoubt = 4
 )
@@ -95,7 +97,7 @@ func (e *etcdClients) attack(ctx context.Context) {
 	e.connected(ctx, func() {
 		for sleep.For(ctx, plan.Between(e.random, 0, 2*e.run.Plan.HealAt/etcdCalls)) {
 			if len(e.worlds) == 0 {
-				e.begin(ctx)
+				_ = e.begin(ctx) // Faults explain an error, and finish tries again.
 			} else {
 				e.call(ctx, e.draw())
 			}
@@ -103,12 +105,30 @@ func (e *etcdClients) attack(ctx context.Context) {
 	})
 }
 
-// begin starts the model if the keyspace is served, and does not come from a restore.
-func (e *etcdClients) begin(ctx context.Context) {
+// begin reads the keyspace, and starts the model unless the keyspace comes from a restore.
+func (e *etcdClients) begin(ctx context.Context) error {
 	resp := &etcdpb.RangeResponse{}
-	if e.send(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, resp) == nil && resp.Header.Revision == 1 {
+	if err := e.send(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, resp); err != nil {
+		return err
+	}
+	if resp.Header.Revision == 1 {
 		e.worlds = []etcdWorld{{Model: etcdmodel.New(0)}}
 	}
+	return nil
+}
+
+// awaitService repeats begin until it succeeds.
+func (e *etcdClients) awaitService(ctx context.Context) (err error) {
+	e.connected(ctx, func() {
+		err = e.begin(ctx)
+		for err != nil && sleep.For(ctx, 100*time.Millisecond) {
+			err = e.begin(ctx)
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("the keyspace has never served a call: %w", err)
+	}
+	return nil
 }
 
 // draw returns a request whose result does not depend on the time.
@@ -135,7 +155,9 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 	if c.Call(ctx, etcdtest.Status, &etcdpb.Empty{}, &etcdpb.StatusResponse{}) != nil {
 		return status.Error(codes.Unavailable, etcdNoLeader)
 	}
-	return c.Call(ctx, m, req, resp)
+	err := c.Call(ctx, m, req, resp)
+	e.run.noteEtcdCall(m, c.JSON, err == nil)
+	return err
 }
 
 // call makes a call, keeps the worlds that explain its result, and reports whether it has one.
@@ -202,12 +224,22 @@ func distinctWorlds(worlds []etcdWorld) []etcdWorld {
 	})
 }
 
-// finish makes a last write, and requires that the watches have received everything up to it.
+// finish makes more calls and a last write, and requires that the watches have received everything
+// up to it.
 func (e *etcdClients) finish(ctx context.Context) (err error) {
+	if len(e.worlds) == 0 && e.run.Plan.ReachesMaxLevel() {
+		err = e.awaitService(ctx)
+	}
 	if len(e.worlds) == 0 {
-		return nil
+		return err
 	}
 	e.connected(ctx, func() {
+		// These calls must leave time for the rest, however slow the cluster is.
+		more, cancel := context.WithTimeout(ctx, e.run.RecoveryBound()/4)
+		defer cancel()
+		for i := 0; i < etcdCallsAfterHealing && more.Err() == nil; i++ {
+			e.call(ctx, e.draw())
+		}
 		last := etcdRequest{command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
 		read := etcdRequest{query: &etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}}
 		for done := false; !done && sleep.For(ctx, 100*time.Millisecond); {
@@ -226,6 +258,8 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 			if !slices.ContainsFunc(e.worlds, func(world etcdWorld) bool { return w.matches(world.Model) }) {
 				e.run.Report(verdict.Violationf(OracleEtcd, "watch", "a watch (JSON: %v) received %v", w.json, w.spans))
 			}
+			e.run.Count("etcd watches checked", 1)
+			e.run.noteEtcdCall(etcdtest.Watch, w.json, true)
 		}
 	})
 	return err

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -14,6 +15,16 @@ func (r *Run) noteCall(name string, succeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls[name] = r.calls[name] || succeeded
+}
+
+// noteEtcdCall records a call of etcd's API, under its method and under its protocol.
+func (r *Run) noteEtcdCall(m etcdtest.Method, json, succeeded bool) {
+	protocol := "gRPC"
+	if json {
+		protocol = "JSON"
+	}
+	r.noteCall("etcd "+m.Name, succeeded)
+	r.noteCall("etcd over "+protocol, succeeded)
 }
 
 // noteRedisReply records the reply to a Redis command.

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 func newUpgrade(r *Run) *Activity {
 	u := r.Plan.Upgrade
 	if u == nil {
-		return &Activity{Monitor: r.awaitHighestLevel}
+		return &Activity{Monitor: r.awaitHighestLevel, Finish: r.requireHighestLevel}
 	}
 	for _, n := range r.Cluster.Nodes {
 		n.install(r.Plan.Upgraded(n.Number) > 0)
@@ -27,6 +28,7 @@ func newUpgrade(r *Run) *Activity {
 	}
 	return &Activity{
 		DuringRestore: true,
+		Finish:        r.requireHighestLevel,
 		Attack: func(ctx context.Context) {
 			var wg sync.WaitGroup
 			if u.Back > 0 && u.Back <= r.Plan.Nodes {
@@ -78,4 +80,21 @@ func (r *Run) awaitHighestLevel(ctx context.Context) {
 		}
 	}
 	r.upgraded.Store(true)
+}
+
+// requireHighestLevel waits until a leader has the highest feature level. Without it, the nodes
+// would reject the newest features, and their oracles would have nothing to check.
+func (r *Run) requireHighestLevel(ctx context.Context) error {
+	if !r.Plan.ReachesMaxLevel() {
+		return nil
+	}
+	for {
+		if n := r.Cluster.FirstLeader(); n != nil && n.Status().GetLevel() == feature.MaxLevel {
+			r.Count("clusters at the highest feature level", 1)
+			return nil
+		}
+		if !sleep.For(ctx, 100*time.Millisecond) {
+			return errors.New("the cluster has not reached the highest feature level")
+		}
+	}
 }

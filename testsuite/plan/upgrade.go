@@ -2,6 +2,7 @@ package plan
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -70,4 +71,10 @@ func (p *Plan) Upgraded(node int) time.Duration {
 		return u.At[node-1]
 	}
 	return 0
+}
+
+// ReachesMaxLevel reports whether the healed cluster must get to the highest feature level. That
+// needs the consent of all members, which a node that stays down or whose disk hangs cannot give.
+func (p *Plan) ReachesMaxLevel() bool {
+	return len(p.StayDead) == 0 && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == HangDisk })
 }

@@ -60,11 +60,11 @@ func (n *nemesis) askLevel(level uint64, until env.Instant) {
 	n.world.After(upgradeInterval, func() { n.askLevel(level, until) })
 }
 
-// behindLevel returns a group that did not get to the highest feature level after an upgrade,
-// unless a node is down. If config is not nil, only its members count. In a sharded cluster, a
+// behindLevel returns a group that did not get to the highest feature level, by itself or after
+// an upgrade. If config is not nil, only its members count. In a sharded cluster, a
 // replica that was never added to its group gets no entries, and does not count.
 func (r *runner) behindLevel(config *confchange.Config) string {
-	if r.plan.Upgrade == nil || len(r.plan.StayDead) > 0 {
+	if !r.plan.ReachesMaxLevel() {
 		return ""
 	}
 	for m := range r.cluster.Running {

@@ -138,7 +138,7 @@ func (d *driver) write(c *workload.Client, w *write) {
 // because a node that stays down keeps the feature level low.
 func (w *write) Complete(_ *workload.Client, done *core.Completion) bool {
 	w.driver.checkWrite(w, done)
-	if w.final && done.Outcome != core.OK && done.Err.Reason != core.ReasonInvalid {
+	if w.final && done.Outcome != core.OK && (done.Err.Reason != core.ReasonInvalid || w.driver.run.Plan.ReachesMaxLevel()) {
 		w.driver.writeFinal(w.keyspace)
 	}
 	return true
