@@ -85,6 +85,8 @@ type reply struct {
 	outcome history.Outcome
 	// err is nil if the outcome is OK.
 	err error
+	// viaRedis is set if the operation was sent as Redis commands.
+	viaRedis bool
 }
 
 // failure returns the reply for an error.
@@ -178,6 +180,7 @@ func (a *actor) observe(f frontEnd, op *client.Op, do func() reply) reply {
 		return got
 	})
 	e.leave(&got)
+	_, got.viaRedis = f.(redisFront)
 	return got
 }
 

@@ -47,7 +47,7 @@ func (r *Run) Check() *Result {
 	header := r.cfg.Header
 	header.Source, header.Clock, header.Seed = cmp.Or(header.Source, "real clients"), cmp.Or(header.Clock, "wall"), r.plan.Seed
 	res := &Result{History: r.recorder.History(header)}
-	res.Linear = checkRegisters(header, res.History.Operations)
+	res.Linear = checkRegisters(header, res.History.Operations, r.viaRedis)
 	res.Case = res.Linear.Case()
 	c := &res.Case
 	if all := res.History.Transactions; len(all) > 0 {

@@ -26,16 +26,32 @@ func TestCombinedWritesMayShareAVersion(t *testing.T) {
 	}
 	correct := operations("new", 127)
 	require.NotEmpty(t, linear.Check(&history.History{Operations: correct}, linear.Options{}).Findings)
-	res := checkRegisters(history.Header{}, correct)
+	viaRedis := map[history.OpID]bool{2: true, 3: true}
+	res := checkRegisters(history.Header{}, correct, viaRedis)
 	require.Empty(t, res.Findings)
 	require.Empty(t, res.Undecided)
+
+	// The writes of other clients, and those that follow each other, need their own versions.
+	require.NotEmpty(t, checkRegisters(history.Header{}, correct, map[history.OpID]bool{3: true}).Findings)
+	sequential := operations("new", 127)
+	sequential[1].Return = 4
+	sequential[2].Call = 5
+	require.NotEmpty(t, checkRegisters(history.Header{}, sequential, viaRedis).Findings)
+
+	// Combined writes make no room for other writes to the key that come later.
+	later := append(operations("new", 127),
+		history.Operation{ID: 5, Call: 9, Return: 10, Input: history.Input{Kind: history.Erase, Key: "k"}, Outcome: history.OK, Result: history.Result{Found: true}},
+		history.Operation{ID: 6, Call: 11, Return: 12, Input: history.Input{Kind: history.Put, Key: "k"}, Outcome: history.OK, Result: history.Result{Version: 128}})
+	require.NotEmpty(t, checkRegisters(history.Header{}, later, viaRedis).Findings)
+	later[5].Result.Version++
+	require.Empty(t, checkRegisters(history.Header{}, later, viaRedis).Findings)
 
 	for message, wrong := range map[string][]history.Operation{
 		`"new" version 126`: operations("new", 126),
 		`"new" version 125`: operations("new", 125),
 		`"old" version 126`: operations("old", 126),
 	} {
-		res := checkRegisters(history.Header{}, wrong)
+		res := checkRegisters(history.Header{}, wrong, viaRedis)
 		require.Len(t, res.Findings, 1, message)
 		require.Contains(t, res.Findings[0].Message, message)
 	}

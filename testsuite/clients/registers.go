@@ -93,7 +93,9 @@ func (d *registerDriver) multi(s *rand.Rand, op *plan.Operation) {
 	}
 	got := d.actor(op.Client).do(s, MultiKeyOp(ins, op.Follower, op.NoSession))
 	for i, call := range calls {
-		d.complete(call, got.item(i))
+		item := got.item(i)
+		item.viaRedis = got.viaRedis
+		d.complete(call, item)
 	}
 }
 
@@ -147,6 +149,11 @@ func (d *registerDriver) complete(call registerCall, got reply) {
 			d.seen[clientKey{call.client, call.in.Key}] = known
 			d.seenMu.Unlock()
 		}
+	}
+	if got.viaRedis {
+		d.mu.Lock()
+		d.viaRedis[call.id] = true
+		d.mu.Unlock()
 	}
 	d.recorder.Complete(call.id, got.outcome, result, got.message(), d.now())
 }

@@ -80,12 +80,14 @@ type Run struct {
 	mu         sync.Mutex
 	violations []verdict.Violation
 	evidence   verdict.Evidence
+	// viaRedis has the operations on registers that were sent as Redis commands.
+	viaRedis map[history.OpID]bool
 }
 
 // New connects the clients. They stop when ctx ends.
 func New(ctx context.Context, cfg Config) (*Run, error) {
 	cfg.Scale = cmp.Or(cfg.Scale, 1)
-	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder()}
+	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder(), viaRedis: map[history.OpID]bool{}}
 	r.ledger.Foreign, r.responses.origin = isForeign, time.Now()
 	r.holders.current, r.holders.newest = map[*holding]bool{}, map[string]*holding{}
 	r.ctx, r.cancel = context.WithCancel(ctx)
