@@ -65,16 +65,21 @@ func setServer(t *testing.T, bug string) attack.Test {
 }
 
 // conclusive repeats a test for longer if a busy machine has let its faults go by without effect.
-func conclusive(t *testing.T, test attack.Test, enough func(*attack.Result) bool) *attack.Result {
+// It ends when a run has the wanted outcome and its details say so, and at once at any outcome that
+// a missed fault cannot explain.
+func conclusive(t *testing.T, test attack.Test, want verdict.Outcome, says string) *attack.Result {
 	for attempt := 1; ; attempt++ {
 		res, err := attack.Execute(t.Context(), test)
 		if errors.Is(err, attack.ErrUnavailable) {
 			t.Skip(err)
 		}
 		require.NoError(t, err)
-		if enough(res) || attempt == 6 {
+		got, details := res.Verdict.Outcome, strings.Join(res.Details(), "\n")
+		if got == want && strings.Contains(details, says) {
 			return res
 		}
+		require.Contains(t, []verdict.Outcome{want, verdict.Pass, verdict.Vacuous}, got, "%s: %s", res.Headline(), details)
+		require.Less(t, attempt, 6, "no run was %v with %q; the last: %s: %s", want, says, res.Headline(), details)
 		test.For *= 2
 	}
 }
@@ -87,10 +92,7 @@ func TestAMissingSyncIsFoundAndACorrectServerPasses(t *testing.T) {
 				t.Parallel()
 				test := setServer(t, mode)
 				test.Network = network
-				res := conclusive(t, test, func(res *attack.Result) bool {
-					return res.Verdict.Outcome == want || res.Verdict.Outcome == verdict.Violated
-				})
-				require.Equal(t, want, res.Verdict.Outcome, res.Details())
+				res := conclusive(t, test, want, "")
 				require.FileExists(t, filepath.Join(res.Dir, "report.html"))
 				require.FileExists(t, filepath.Join(res.Dir, "nodes", "node1.log"))
 				if data := filepath.Join(res.Dir, "nodes", "node1"); want == verdict.Pass {

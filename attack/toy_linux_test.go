@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfastdb/holdfast/attack"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // toy keeps sets in a file of records, which it rewrites when it starts and after a number of
@@ -157,6 +157,7 @@ func (s *toy) insert(element string) (err error) {
 }
 
 func TestTheBugsOfAToyServerAreFound(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	crashes := []attack.Fault{{Kind: "kill"}, {Kind: "power-loss"}}
 	// Only a kill leaves unsynced data in the page cache for the next start.
@@ -198,14 +199,7 @@ func TestTheBugsOfAToyServerAreFound(t *testing.T) {
 				if c.want == verdict.Unknown {
 					test.Ready = 10 * time.Second
 				}
-				found := func(res *attack.Result) bool {
-					return res.Verdict.Outcome == c.want && strings.Contains(strings.Join(res.Details(), "\n"), c.says)
-				}
-				// A violation where none is expected must not be repeated until it goes away.
-				res := conclusive(t, test, func(res *attack.Result) bool {
-					return found(res) || res.Verdict.Outcome == verdict.Violated && c.want != verdict.Violated
-				})
-				require.True(t, found(res), "%s: %s", res.Headline(), res.Details())
+				conclusive(t, test, c.want, c.says)
 			})
 		})
 	}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/internal/crash"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 func TestMain(m *testing.M) {
@@ -320,8 +321,8 @@ func TestFilesReturnToTheirLastSync(t *testing.T) {
 func TestSyncsOfSeveralFiles(t *testing.T) {
 	for _, name := range []string{"sync all", "syncfs", "msync", "map fsync", "no msync", "mprotect"} {
 		t.Run(name, func(t *testing.T) {
-			if strings.HasPrefix(name, "sync") && os.Getenv("HOLDFAST_LONG") == "" {
-				t.Skip("it flushes the whole machine's dirty data: set HOLDFAST_LONG")
+			if strings.HasPrefix(name, "sync") {
+				testsize.Require(t, testsize.Long) // It flushes the whole machine's dirty data.
 			}
 			d := newDisk(t)
 			run(t, d, name)

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/maelstrom"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 var binDir string
@@ -106,6 +107,7 @@ func TestCorrectNodesPass(t *testing.T) {
 }
 
 func TestBrokenNodesAreCaught(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, c := range []struct {
 		workload, bug string
@@ -142,6 +144,7 @@ func TestBrokenNodesAreCaught(t *testing.T) {
 }
 
 func TestPowerLossFindsAMissingSync(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	// A single node has no peer from which it could recover its elements.
 	o := options(t, "g-set", "no-fsync", "power-loss")
@@ -199,6 +202,7 @@ func TestProtocolErrorsNameTheLine(t *testing.T) {
 
 // Some exercises of Maelstrom's tutorial have nodes that answer every request with an error.
 func TestErrorRepliesDoNotEndTheRun(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, workload := range []string{"unique-ids", "lin-kv"} {
 		o := options(t, workload, "")

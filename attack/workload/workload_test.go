@@ -23,6 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/objects"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // stores are the workloads that test a store, at their strongest levels and at durable.
@@ -222,6 +223,7 @@ func TestCAS(t *testing.T) {
 }
 
 func TestIsolationLevels(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for name, c := range map[string]struct {
 		serve     func() server
 		satisfies consistency.Level

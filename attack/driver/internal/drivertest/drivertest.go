@@ -58,7 +58,7 @@ func Listening(l net.Listener) Server {
 // program is not installed.
 func Start(t *testing.T, socket string, argv ...string) Server {
 	if _, err := exec.LookPath(argv[0]); err != nil {
-		t.Skipf("this test needs %s: %v", argv[0], err)
+		t.Skipf("%s is not installed", argv[0])
 	}
 	// The names of t.TempDir are too long for a socket.
 	dir, err := os.MkdirTemp("", "driver")
