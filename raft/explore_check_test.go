@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // open makes a private field settable.
@@ -169,6 +171,7 @@ func localForms(s *search) []hash128 {
 
 // Goal: ignoring dead messages loses no state. Method: search with and without them.
 func TestExploreDeadLettersAreDead(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for _, b := range []Bounds{
 		{Timeouts: 2},
 		{Timeouts: 1, Proposals: 1, Crashes: 1, AsyncDisks: true},
@@ -190,6 +193,7 @@ func TestExploreDeadLettersAreDead(t *testing.T) {
 // Goal: replicas that only differ in their ids are interchangeable. Method: a search without
 // renaming finds as many states as renaming predicts.
 func TestExploreRenamingLosesNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for _, b := range []Bounds{
 		{Timeouts: 1, Proposals: 1, Crashes: 1, AsyncDisks: true},
 		{Timeouts: 2, Crashes: 1},

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/rafttest"
 )
@@ -55,18 +56,21 @@ func requireClean(t *testing.T, b raft.Bounds, atLeast int) raft.Result {
 // Goal: Figure 3 holds for three replicas in any order of events, with delayed, duplicated and lost
 // messages and a crash. Method: all reachable states of the real core within the bounds.
 func TestExploreThreeNodesTwoTermsOneEntryOneCrash(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	requireClean(t, raft.Bounds{MaxTerm: 2, Timeouts: 2, Proposals: 1, Crashes: 1}, 100_000)
 }
 
 // Goal: the same with disks that complete each write at any time. Method: as above, without a
 // command.
 func TestExploreThreeNodesTwoTermsOneCrashSlowDisks(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	r := requireClean(t, raft.Bounds{MaxTerm: 2, Timeouts: 2, Crashes: 1, AsyncDisks: true}, 100_000)
 	require.NotZero(t, r.Seen.Writing)
 }
 
 // Goal: the same for a third term. Method: as above, without crash and command.
 func TestExploreThreeNodesThreeTerms(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	requireClean(t, raft.Bounds{MaxTerm: 3, Timeouts: 3}, 100_000)
 }
 
@@ -77,6 +81,7 @@ func TestExploreFourNodes(t *testing.T) {
 
 // Goal: the same while a replica is removed by joint consensus. Method: as above, without a crash.
 func TestExploreThreeNodesTwoTermsOneRemoval(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	r := requireClean(t, raft.Bounds{MaxTerm: 2, Timeouts: 2, Changes: 1, Removals: true}, 10_000)
 	require.NotZero(t, r.Seen.Joint)
 }
@@ -90,6 +95,7 @@ func TestExploreThreeNodesTwoTermsOneCrashOneCompaction(t *testing.T) {
 // Goal: the explorer's scripts lead to its states. Method: run some with package rafttest, and
 // compare.
 func TestExploreScriptsPlay(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	crash := raft.Bounds{Timeouts: 2, Proposals: 1, Crashes: 1}
 	slow := crash
 	slow.AsyncDisks = true

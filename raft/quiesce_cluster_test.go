@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // quiescent reports whether all members are quiescent.
@@ -219,6 +221,7 @@ func (w *watch) settles(what string) {
 // Goal: groups that quiesce are as safe as others under faults, changes and wakes, and quiesce
 // again afterwards. Method: random schedules, all invariants after each input.
 func TestQuiescentGroupsAreSafeAndNeverWedge(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	var quiesced, wakes, commits, leaders int
 	for seed := range uint64(100) {
 		c := newCluster(t, []int{3, 5, 3, 2, 3, 4, 1}[seed%7], seed, func(cfg *Config) {

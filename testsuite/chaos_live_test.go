@@ -21,9 +21,6 @@ import (
 // they survive it. Method: a plan with a fault of each class, most of them at the leader, and a
 // node that is killed repeatedly while it recovers; each kind must take effect.
 func TestChaosRealProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	play := func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) }

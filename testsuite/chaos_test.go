@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -20,22 +21,19 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
-// seeds is how many seeds a plain `go test` runs; HOLDFAST_SEEDS overrides it, and HOLDFAST_LONG
-// asks for more (make test-long).
+// seeds returns the number of seeds for the size of the tests, unless HOLDFAST_SEEDS overrides it.
 func seeds(t *testing.T) uint64 {
 	text := os.Getenv("HOLDFAST_SEEDS")
-	switch {
-	case text != "":
-		n, err := strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err, "HOLDFAST_SEEDS")
-		return n
-	case testing.Short():
-		return 100
-	case os.Getenv("HOLDFAST_LONG") != "":
-		return 1500
+	if text == "" {
+		return testsize.Pick[uint64](60, fullSeeds, 1500)
 	}
-	return 240
+	n, err := strconv.ParseUint(text, 10, 64)
+	require.NoError(t, err, "HOLDFAST_SEEDS")
+	return n
 }
+
+// fullSeeds are enough for the runs to reach all rare situations that the tests require.
+const fullSeeds = 240
 
 // simulate runs seeds, and logs a line for each and a summary. No oracle may fire, every history
 // must be decided, and few runs may be inconclusive (MUT-3, ORA-1).
@@ -59,6 +57,9 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 	fmt.Fprintf(t.Output(), "%d runs, %v of simulated time, every history is linearizable; %d runs were inconclusive\n%s\n",
 		report.Runs, report.Virtual.Round(time.Second), inconclusive, summary.Evidence(&report.Evidence))
 	require.LessOrEqual(t, inconclusive, seeds/5+3, "runs that tested less than they were meant to")
+	for _, counter := range []string{verdict.CounterAcknowledged, "leaders deposed", "durability audits"} {
+		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
+	}
 	return report
 }
 
@@ -67,8 +68,11 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 func TestChaosUnshardedClusters(t *testing.T) {
 	t.Parallel()
 	report := simulate(t, seeds(t), false)
+	if seeds(t) < fullSeeds {
+		return
+	}
 	for _, counter := range []string{
-		verdict.CounterAcknowledged, "leaders deposed", "durability audits", "world DroppedCut", "world LostSectors",
+		"world DroppedCut", "world LostSectors",
 		"world FuseCrashes", "world Reordered", "world Duplicated", "world SyncErrors", "operations unknown",
 		"partitions read from snapshots", "locks taken", "locks lost", "guarded writes refused",
 		"load calls judged",
@@ -82,9 +86,12 @@ func TestChaosUnshardedClusters(t *testing.T) {
 // faults. Method: a range of seeds.
 func TestChaosShardedClusters(t *testing.T) {
 	t.Parallel()
-	report := simulate(t, max(seeds(t)/3, 80), true) // fewer do not have everything
+	report := simulate(t, (seeds(t)+2)/3, true)
+	if seeds(t) < fullSeeds {
+		return
+	}
 	for _, counter := range []string{
-		verdict.CounterAcknowledged, "durability audits", "nodes that joined", "placements changed", "replicas added",
+		"nodes that joined", "placements changed", "replicas added",
 		"replicas destroyed", "replicas replaced", "snapshots installed", "fault drain took effect", "fault retire took effect",
 		"fault wipe took effect", "partitions read from snapshots", "locks taken", "locks lost", "guarded writes refused",
 		"load calls judged",
@@ -105,6 +112,7 @@ func explain(t *testing.T, r *run.Result) {
 
 // Goal: fixed bugs stay fixed. Method: the kept plans that found them.
 func TestChaosKeptPlans(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	files, err := filepath.Glob("testdata/kept/*.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -123,7 +131,7 @@ func TestChaosKeptPlans(t *testing.T) {
 // Goal: a plan survives its file (PLAN-3). Method: encode and decode the plans of some seeds.
 func TestPlanSurvivesItsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "plan.json")
-	for seed := range uint64(400) {
+	for seed := range testsize.Pick[uint64](40, 400, 400) {
 		p := plan.Draw(seed / 2)
 		if seed%2 == 1 {
 			p = plan.DrawSharded(seed / 2)

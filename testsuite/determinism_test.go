@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -21,7 +22,7 @@ const fingerprintVariable = "HOLDFAST_TEST_FINGERPRINT"
 func fingerprints(t *testing.T) string {
 	var b bytes.Buffer
 	plain, all := uint64(4), uint64(6)
-	if os.Getenv("HOLDFAST_LONG") != "" {
+	if testsize.AtLeast(testsize.Long) {
 		plain, all = 10, 16
 	}
 	for seed := uint64(1); seed <= all; seed++ {
@@ -62,7 +63,7 @@ func TestSameSeedGivesSameBytes(t *testing.T) {
 // Goal: another seed gives another run. Method: compare trace hashes.
 func TestOtherSeedTakesOtherCourse(t *testing.T) {
 	seen := make(map[uint64]uint64)
-	for seed := uint64(1); seed <= 30; seed++ {
+	for seed := uint64(1); seed <= testsize.Pick[uint64](4, 30, 30); seed++ {
 		h := run.Execute(plan.Draw(seed), run.Options{}).TraceHash
 		require.NotContains(t, seen, h, "seed %d", seed)
 		seen[h] = seed

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec/lang"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -36,6 +37,7 @@ func requireEveryStep(t *testing.T, s *lang.Spec, e *verdict.Evidence) {
 // Goal: the specification checks the runs that there would be without it. Method: the trace hashes
 // with and without observers.
 func TestTheSpecificationDoesNotChangeARun(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for seed := uint64(1); seed <= 4; seed++ {
 		for _, p := range []*plan.Plan{plan.Draw(seed), plan.DrawSharded(seed)} {

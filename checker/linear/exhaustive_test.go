@@ -4,11 +4,13 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/internal/race"
-	"github.com/stretchr/testify/require"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // world is the register as the exhaustive checker sees it: everything is known, and what is not
@@ -128,6 +130,7 @@ func scramble(rng *rand.Rand, h *history.History) {
 // Goal: LIN-1 and LIN-2, the checker agrees with the definition. Method: 100 000 random histories
 // of at most six operations, most of them scrambled, against trying all orders.
 func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	const histories = 100_000
 	var passed, refused int
@@ -157,6 +160,7 @@ func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
 // Goal: LIN-5, the zones and the search name the same operation. Method: scrambled histories, with
 // and without the zones.
 func TestBothWaysNameTheSameOperation(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	found := 0
 	for seed := range uint64(10_000) {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // register makes a linearizable history as Jepsen's tests do: reads, writes and compare-and-sets of
@@ -76,6 +77,7 @@ func TestSweepWithVersionsOnlyRefutes(t *testing.T) {
 // (LIN-5). Method: 3,000 operations over five values, with and without lost outcomes; then a value
 // that was overwritten is read.
 func TestFewValuesAreDecided(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	for _, lossy := range []float64{0, 0.02} {
 		h := register(rand.New(rand.NewPCG(7, 7)), 3000, 10, 5, lossy)

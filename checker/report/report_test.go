@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // nasty are bytes that end scripts, attributes and strings, if somebody lets them.
@@ -213,6 +214,7 @@ func TestGapsAreSaid(t *testing.T) {
 // and more than are kept, with long values that are escaped six times their length, all different,
 // and a long message.
 func TestLargeRunsStayWithinTheBound(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	many := func(n int, value func(int) string, message string) *report.Data {
 		h := &history.History{}
 		for i := range n {

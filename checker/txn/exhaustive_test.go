@@ -8,10 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
-	"github.com/stretchr/testify/require"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 var histories = flag.Uint64("histories", 3000, "number of random histories that are compared with the definition of each level")
@@ -114,6 +116,7 @@ func smallHistory(seed uint64) (*history.History, shape) {
 // of each level, names the strongest level that holds, and names anomalies by what they violate
 // (SER-6). Method: small random histories against trying all orders.
 func TestCheckAgreesWithTheDefinitionOfEachLevel(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	strongest := map[consistency.Level]uint64{}
 	for seed := range *histories {
 		h, s := smallHistory(seed)

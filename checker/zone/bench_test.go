@@ -63,8 +63,5 @@ func BenchmarkZoneOneKey64Clients(b *testing.B) {
 }
 
 func BenchmarkZoneTenMillionOperations(b *testing.B) {
-	if testing.Short() {
-		b.Skip("takes some gigabytes")
-	}
 	benchmark(b, large(10_000, 1000, 8, 0.01)...)
 }

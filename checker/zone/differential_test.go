@@ -6,21 +6,20 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
-	"github.com/stretchr/testify/require"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // histories is how many histories are compared; make zones compares a million.
 func histories(t *testing.T) uint64 {
 	text := os.Getenv("HOLDFAST_ZONE_HISTORIES")
 	if text == "" {
-		if testing.Short() {
-			return 10_000
-		}
-		return 40_000
+		return testsize.Pick[uint64](10_000, 40_000, 40_000)
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	require.NoError(t, err, "HOLDFAST_ZONE_HISTORIES is a number of histories")

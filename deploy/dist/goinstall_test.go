@@ -79,6 +79,9 @@ func forgetVersion(t *testing.T, cache, version string) {
 // cluster. It would fail with a replace directive, a file that a module cannot contain, or an
 // embedded file that git ignores. Method: git maps the module's URL to a local repository.
 func TestClusterRunsAfterGoInstall(t *testing.T) {
+	if os.Getenv("CI") != "true" {
+		t.Skip("it changes the module cache, so it runs only with CI=true")
+	}
 	need(t, "git")
 	repository := publishSource(t)
 	goEnv := func(name string) string { return strings.TrimSpace(run(t, "", nil, "go", "env", name)) }

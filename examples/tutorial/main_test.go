@@ -34,9 +34,6 @@ func TestThePageShowsTheWholeProgram(t *testing.T) {
 // watch reports each change. Method: run it against three server processes, and send SIGKILL to the
 // node that leads the most partitions after the fifth sale.
 func TestTheProgramSurvivesAKilledLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	// Only the deadline of the test bounds the operations, and the lock outlasts any stall.
 	ctx, cancel := context.WithDeadline(t.Context(), deadline(t))
 	defer cancel()

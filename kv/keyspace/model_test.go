@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
@@ -22,11 +23,7 @@ import (
 // sweeps leave no garbage (ETCD-1 to ETCD-4). Method: random requests to two keyspaces, one of
 // whose names begins with the other.
 func TestKeyspacesFollowTheModel(t *testing.T) {
-	seeds := uint64(200)
-	if testing.Short() {
-		seeds = 20
-	}
-	for seed := range seeds {
+	for seed := range testsize.Pick[uint64](20, 200, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newModelRun(t, seed)
 			for range 400 {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -103,6 +104,7 @@ func runWorkload(t *testing.T, name string) {
 // Goal: the work for a put, a get and a turn does not grow unnoticed. Method: build this test with
 // coverage counters, and count the statements that each workload adds to a run without one.
 func TestOperationsStayWithinTheirBudgets(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	if name := os.Getenv(workloadVariable); name != "" {
 		runWorkload(t, name)
 		return

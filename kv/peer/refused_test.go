@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
@@ -110,6 +111,7 @@ func TestOnlyARefusalByThePeersAddressIsReported(t *testing.T) {
 
 // A peer is reached on all channels although each connection is slow to open.
 func TestSlowConnectionsOpen(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	addr := addresses(t, 2)
 	startNode(t, Config{Self: 2}, addr[2])
 	a := startRecording(t, addr, func(ctx context.Context, address string) (net.Conn, error) {

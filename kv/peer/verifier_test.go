@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -258,6 +259,7 @@ func TestSeedsAreFound(t *testing.T) {
 // A node that finds no peer logs what to do. A node remembers where its peers were, whatever the
 // records say.
 func TestIsolatedNodeLogsAdvice(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	addr := addresses(t, 4)
 	cfg := quick(1, map[env.NodeID]string{2: addr[2]})
 	cfg.isolatedWarningAfter = time.Millisecond

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -55,6 +56,7 @@ func requireHeld(t *testing.T, s *Server, bytes int64) {
 // REDIS-12: a client may write its whole pipeline before it reads. Short replies are merged, and
 // commands are stored if their replies would exceed the memory of a connection.
 func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, x := range []struct {
 		commands, size int
@@ -85,6 +87,7 @@ func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
 // REDIS-12: the commands of a pipeline that does not fit are rejected from some point on. Each gets
 // a reply, and the connection ends afterwards.
 func TestTheRestOfAnOverlongPipelineIsRejected(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	s, socket, served := withoutTimeouts(t)
 	const others = maxBacklogs - 1<<20

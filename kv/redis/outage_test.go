@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // REDIS-13: the time that a command waits for earlier ones on its key does not count.
@@ -29,6 +31,7 @@ func TestTheTimeoutOfACommandBeginsWithItsTurn(t *testing.T) {
 
 // REDIS-13: during an outage, most commands of a long pipeline fail without a timeout of their own.
 func TestAnOutageFailsAPipelineTogether(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, format := range []string{"SET k%d v", "GET k%d", "APPEND k %d", "WATCH k%d", "SCAN 0 MATCH %d"} {
 		socket := connect(t, unreachable(t, 0))

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/lua"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -15,6 +16,7 @@ import (
 // REDIS-8: a client that puts its data into the text of its scripts does not grow the node, and
 // does not evict a script that is in use.
 func TestScriptCacheEvictsTheLeastRecentlyUsed(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	var cache scriptCache
 	user, padding := secure.Identity{Name: "app"}, strings.Repeat("x", lua.MaxSource/2)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
@@ -61,6 +62,7 @@ func flipStep(size, n int) int {
 // files with data it is an error or without effect, in Pebble's manifest at worst
 // the loss of a suffix of the batches. Method: flip bytes all over all files, one at a time.
 func TestAFlippedByteNeverMakesUpAState(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
 		w := stopped(t, mk, fs)
 		last := w.last()

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -100,6 +101,7 @@ func TestNoDataIsNotDamage(t *testing.T) {
 // Goal: verifying finds a flipped byte anywhere in the files with data, or it has no effect at all,
 // and a missing file; the error names the file. Method: one byte, one file at a time.
 func TestVerifyingFindsDamage(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
 		state := stopped(t, mk, fs).last()
 		found, harmless := 0, 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -38,6 +39,7 @@ func (w *world) run() {
 // messages are lost, delayed and duplicated. The specification checks each step, and every step of
 // the protocol must occur.
 func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	steps := map[string]int64{}
 	for seed := range uint64(150) {
 		w := newWorld(t, seed)
@@ -138,7 +140,7 @@ func TestTransactionOutlastsTheTimeoutOfASlowParticipant(t *testing.T) {
 // Goal: TPC-11, all transactions are resolved although one link is cut, and although the relays
 // that the nodes have learned stop working. Method: at healing, the cut moves to another link.
 func TestTransactionsGoAroundACutLink(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range testsize.Pick[uint64](5, 30, 30) {
 		w := newWorld(t, seed)
 		w.cut = func(a, b int) bool {
 			if w.healed {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -52,6 +53,7 @@ func (s *specimen) paths() []string {
 // forget: it is rejected, harmless, or taken for an interrupted write of the newest frame (WAL-5).
 // Method: flip every bit up to the end of the frames, and some after it.
 func TestNoFlippedBitOfAPrunedLogMakesItForget(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	s, _ := newPrunedSpecimen(t)
 	paths := s.paths()

@@ -3,13 +3,13 @@ package proof_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec/interp"
 	"github.com/holdfastdb/holdfast/spec/lang"
 	"github.com/holdfastdb/holdfast/spec/proof"
@@ -166,10 +166,7 @@ func describe(p *interp.Program, m *interp.Machine) string {
 // a trace in which the last state is negated must fail.
 func TestProverAndInterpreterAgree(t *testing.T) {
 	const steps = 3
-	seeds := 20
-	if os.Getenv("HOLDFAST_LONG") != "" {
-		seeds = 1000
-	}
+	seeds := testsize.Pick(3, 20, 1000)
 	for seed := range seeds {
 		text := (&generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}).spec(steps)
 		p, err := interp.Compile(parse(t, text))

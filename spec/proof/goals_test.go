@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec/lang"
 	"github.com/holdfastdb/holdfast/spec/proof"
 	"github.com/holdfastdb/holdfast/spec/solver"
@@ -175,6 +176,7 @@ var proofCases = []struct{ name, text, fail string }{
 // PROOF-3, PROOF-4). Method: small specifications that each depend on one decision of the
 // generator, with both solvers.
 func TestSolversProveExactlyTheTrueClaims(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for _, c := range proofCases {
 		for _, s := range []solver.Solver{solver.Z3(0), solver.CVC5()} {
 			t.Run(c.name+"/"+s.Name, func(t *testing.T) {

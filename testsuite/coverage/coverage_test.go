@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -36,6 +37,7 @@ func TestWatchingChangesNothing(t *testing.T) {
 // Goal: a state does not depend on the numbers of nodes. Method: cut off node 1, and node 3: the
 // states have most in common, although the runs differ.
 func TestNamesDoNotCount(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	cut := func(node int) coverage.Seen {
 		all := make(coverage.Seen)
 		for seed := range uint64(12) {
@@ -62,6 +64,7 @@ func TestNamesDoNotCount(t *testing.T) {
 
 // Goal: more faults lead to more states. Method: the same plan with all its faults and with none.
 func TestFaultsLeadToMoreStates(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	with, without := 0, 0
 	for seed := range uint64(10) {
 		p := plan.Draw(seed)
@@ -109,6 +112,7 @@ func TestMapsAddUp(t *testing.T) {
 // Goal: the number of states is estimated well although some share a cell. Method: as many states
 // as cells.
 func TestStatesAreEstimated(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	var m coverage.Map
 	const n = 1 << 22
 	s := make(coverage.Seen, n)

@@ -13,14 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
 // requireNightly skips a test that is too slow for the gate, or that lacks one of its programs.
 func requireNightly(t *testing.T, programs ...string) {
-	if os.Getenv("HOLDFAST_LONG") == "" {
-		t.Skip("it takes long: run `make nightly`, or set HOLDFAST_LONG")
-	}
+	testsize.Require(t, testsize.Long)
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
 			t.Skipf("%s is not installed", name)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -25,7 +26,7 @@ func begin(t *testing.T, o Scope) *Campaign {
 // a few seeds at once, and in three shards, one of which is interrupted and resumed from its file.
 func TestShardsAddUpToTheWhole(t *testing.T) {
 	t.Parallel()
-	whole, each := withOneWorker(), fewSeeds/3
+	whole, each := withOneWorker(), fewSeeds()/3
 	dir := t.TempDir()
 	var shards []*Campaign
 	for shard := range uint64(3) {
@@ -43,7 +44,7 @@ func TestShardsAddUpToTheWhole(t *testing.T) {
 	}
 	all, err := Merge(shards)
 	require.NoError(t, err)
-	require.Equal(t, fewSeeds, all.Done)
+	require.Equal(t, fewSeeds(), all.Done)
 	require.Equal(t, whole, &all.Report)
 	require.GreaterOrEqual(t, all.Explorer.Map.States(), shards[0].Explorer.Map.States())
 }
@@ -52,6 +53,7 @@ func TestShardsAddUpToTheWhole(t *testing.T) {
 // Method: two batches of the portfolio with one worker, and with three and two interruptions, one
 // of them within a batch, which is dropped.
 func TestCampaignsAreDeterministic(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	scope, batch := Scope{From: 1, Shards: 1, Strategy: explore.All}, seeds(Batch, 4)
 	a := begin(t, scope)

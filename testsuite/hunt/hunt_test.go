@@ -8,23 +8,25 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
-// seeds returns the usual number of seeds, or the smaller one under the race detector, where a run
-// takes about a second. The smaller one still has more seeds than any test has workers.
-func seeds(usual, withRace uint64) uint64 {
-	if race.Enabled {
-		return withRace
+// seeds returns the usual number of seeds, or the smaller one at the default size and under the
+// race detector, where a run takes about a second. The smaller one still has more seeds than any
+// test has workers.
+func seeds(usual, fewer uint64) uint64 {
+	if race.Enabled || !testsize.AtLeast(testsize.Full) {
+		return fewer
 	}
 	return usual
 }
 
 // fewSeeds is the number of seeds that withOneWorker runs, a multiple of 3.
-var fewSeeds = seeds(12, 6)
+func fewSeeds() uint64 { return seeds(12, 6) }
 
 // withOneWorker is the report that other ways of running the same seeds are compared with.
 var withOneWorker = sync.OnceValue(func() *Report {
-	return Run(Options{From: 1, Seeds: fewSeeds, Workers: 1, KeepGoing: true})
+	return Run(Options{From: 1, Seeds: fewSeeds(), Workers: 1, KeepGoing: true})
 })
 
 // passed is the report of so many runs, one of which was vacuous, with a counter for each of two
@@ -94,6 +96,6 @@ func TestTheWorstRunIsTheHunts(t *testing.T) {
 // Goal: the number of workers changes nothing. Method: the same seeds with one and with three.
 func TestWorkersChangeNothing(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, fewSeeds, withOneWorker().Runs)
-	require.Equal(t, withOneWorker(), Run(Options{From: 1, Seeds: fewSeeds, Workers: 3, KeepGoing: true}))
+	require.Equal(t, fewSeeds(), withOneWorker().Runs)
+	require.Equal(t, withOneWorker(), Run(Options{From: 1, Seeds: fewSeeds(), Workers: 3, KeepGoing: true}))
 }

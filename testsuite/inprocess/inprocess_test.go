@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -58,11 +59,12 @@ func requireViolation(t *testing.T, oracle string, res *Result) {
 	require.Equal(t, oracle, res.Verdict.Violations[0].Oracle, res.Verdict.Violations[0].Message)
 }
 
-// INP-3: each kind of fault has an effect, and the cluster survives it. Without HOLDFAST_LONG the
-// test takes every third kind.
+// INP-3: each kind of fault has an effect, and the cluster survives it. Only long runs take all
+// kinds.
 func TestEachFaultTakesEffect(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for i, kind := range plan.Kinds() {
-		if !supported(kind) || i%3 != 0 && os.Getenv("HOLDFAST_LONG") == "" {
+		if !supported(kind) || i%3 != 0 && !testsize.AtLeast(testsize.Long) {
 			continue
 		}
 		t.Run(kind.Name, func(t *testing.T) {
@@ -158,6 +160,7 @@ func (panickingHost) Send(env.NodeID, env.Channel, []byte) { panic("planted") }
 
 // INP-4
 func TestMisbehavingNodesAreViolations(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for name, c := range map[string]struct {
 		oracle  string
 		prepare func(*Run) *Activity
@@ -185,6 +188,7 @@ func TestMisbehavingNodesAreViolations(t *testing.T) {
 
 // INP-4: a run whose goroutines wait for a mutex forever ends with a verdict that shows them.
 func TestADeadlockIsAViolation(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	res := executeWith(t, smallPlan(), func(*Run) *Activity {
 		var mu sync.Mutex
@@ -197,6 +201,7 @@ func TestADeadlockIsAViolation(t *testing.T) {
 
 // INP-5: a library may hold a mutex while it waits, which stops only virtual time.
 func TestARunThatALibraryFreezesIsRepeated(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	var attempts atomic.Int64
 	res := executeWith(t, smallPlan(), func(*Run) *Activity {

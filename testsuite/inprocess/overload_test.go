@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -22,6 +23,7 @@ import (
 // Goal: the guarantees under overload hold through each front end. Method: each disturbance through
 // each front end, on random clusters with slow links.
 func TestLoadTrials(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		for _, disturbance := range slices.Sorted(maps.Keys(disturbances)) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
@@ -38,6 +40,7 @@ func TestLoadTrials(t *testing.T) {
 
 // Goal: writes do not wait for the engine's manifest (STO-6), which is the same for all front ends.
 func TestHangingManifestsDelayNoWrites(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
@@ -48,6 +51,7 @@ func TestHangingManifestsDelayNoWrites(t *testing.T) {
 // Goal: the partitions of a slow cluster agree on a time for a backup (FLOW-5), which is the same
 // for all front ends.
 func TestBackupsOfSlowClusters(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		for _, part := range []string{"disks", "links"} {
 			t.Run(fmt.Sprintf("%s-%d", part, seed), func(t *testing.T) {
@@ -64,6 +68,7 @@ func TestBackupsOfSlowClusters(t *testing.T) {
 // Goal: gRPC clients whose link is too slow for their responses recover from an overload (FLOW-4).
 // They are also served during it, unless the buffers of the network hold much of a timeout.
 func TestResponsesOnSlowClientLinks(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		for _, front := range []string{"Store", "etcd"} {
 			t.Run(fmt.Sprintf("recovery-%s-%d", front, seed), func(t *testing.T) {
@@ -107,10 +112,7 @@ func TestKnownFailures(t *testing.T) {
 }
 
 func loadTrialSeeds() uint64 {
-	if os.Getenv("HOLDFAST_LONG") != "" {
-		return 20
-	}
-	return 1
+	return testsize.Pick[uint64](1, 1, 20)
 }
 
 // loadSettings are the random choices of a trial.

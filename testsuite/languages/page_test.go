@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
@@ -132,9 +133,10 @@ watched: demo/report done
 // Goal: every command on the page works as it is written. The examples also work in a secure
 // cluster, with a token whose grants cover only their keys.
 func TestTheCommandsOfThePageWork(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	python := findPython(t)
-	if testing.Short() || !installed("bash") || python == "" && !installed("npm") && !installed("grpcurl") {
-		t.Skip("needs bash, and grpcurl, npm, or Python with gRPC; and starts processes")
+	if !installed("bash") || python == "" && !installed("npm") && !installed("grpcurl") {
+		t.Skip("there is no bash with grpcurl, npm, or Python with gRPC")
 	}
 	sh := blocks(t, "sh")
 	require.Len(t, sh, 5, "a new block of commands needs a test")
@@ -160,7 +162,7 @@ func TestTheCommandsOfThePageWork(t *testing.T) {
 	})
 	t.Run("Python", func(t *testing.T) {
 		if python == "" {
-			t.Skip("no Python with gRPC: install Debian's python3-grpcio and python3-grpc-tools")
+			t.Skip("there is no Python with gRPC: install Debian's python3-grpcio and python3-grpc-tools")
 		}
 		example(t, strings.ReplaceAll(forPython, "python3 ", python+" "))
 	})
@@ -173,7 +175,7 @@ func TestTheCommandsOfThePageWork(t *testing.T) {
 			t.Setenv("npm_config_"+name, value)
 		}
 		if out, err := exec.CommandContext(t.Context(), "npm", "ci", "--prefix", filepath.Join(s.dir, "examples", "node")).CombinedOutput(); err != nil {
-			t.Skipf("npm cannot install the packages: %v\n%s", err, out)
+			t.Skipf("there is no gRPC for Node.js, because npm failed: %v\n%s", err, out)
 		}
 		example(t, strings.Replace(forNode, "npm ci\n", "", 1)) // that has just run
 	})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
@@ -55,6 +56,7 @@ func files(t *testing.T, dir string) map[string]string {
 // node or cluster) with the reason and exit code 1, and changes nothing; then it starts correctly.
 // Method: a node of a running cluster is killed, and started wrongly.
 func TestNodesRefuseStartsThatWouldDoHarm(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c, l := loaded(ctx, t)
@@ -88,6 +90,7 @@ func TestNodesRefuseStartsThatWouldDoHarm(t *testing.T) {
 // Goal: a node without its log or engine refuses to start, and starts once the files are back.
 // Method: remove each and put it back.
 func TestNodesRefuseToForget(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c, l := loaded(ctx, t)
@@ -145,6 +148,7 @@ func change(t *testing.T, path string, edit func([]byte) []byte) (undo func()) {
 // losses. Method: flip one bit of a killed node's log, in payload and in header, first and middle,
 // of one node after the other, while the cluster runs.
 func TestDamageInTheMiddleOfTheLogHealsAndLosesNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c, l := loaded(ctx, t)
@@ -232,6 +236,7 @@ func (c *Cluster) whole(t *testing.T, id uint64) string {
 // Goal: a node of a cluster with another name is refused, both sides log it, and the others
 // continue. Method: the third member is started with another name; it must learn nothing.
 func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c := newCluster(t, ClusterConfig{Nodes: 3})

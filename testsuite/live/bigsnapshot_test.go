@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -133,7 +134,7 @@ func sending(s *kvpb.NodeStatus, to uint64) *kvpb.SnapshotProgress {
 // are logged.
 func TestGroupKeepsItsPaceWhileASnapshotStreams(t *testing.T) {
 	if os.Getenv("HOLDFAST_LIVE_SNAPSHOT_MIB") == "" {
-		requireLong(t)
+		testsize.Require(t, testsize.Long)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()

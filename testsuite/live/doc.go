@@ -19,7 +19,6 @@
 //	PROC-5  A power loss takes exactly what package attack/disk rolls back, and only while the
 //	        node's process is gone. If the tracking failed, no file is changed and that is an error.
 //
-// With -short the tests start no process. HOLDFAST_LONG=1 (make test-long) adds partitions that
-// follow the nodes, and a snapshot of 64 MiB. HOLDFAST_LIVE_SNAPSHOT_MIB=1100 makes it larger (make
-// live-snapshot).
+// HOLDFAST_TESTS=long (make test-long) adds partitions that follow the nodes, and a snapshot of
+// 64 MiB. HOLDFAST_LIVE_SNAPSHOT_MIB=1100 makes it larger (make live-snapshot).
 package live

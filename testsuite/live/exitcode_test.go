@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -56,6 +57,7 @@ func (k command) requireExit(t *testing.T, exit Exit) {
 // Goal: the program has the exit codes of docs/cli.md, with enough nodes, too few, and none.
 // Method: tables of commands, run against a cluster that loses its nodes.
 func TestExitCodesTellHowACommandEnded(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c := startCluster(t)

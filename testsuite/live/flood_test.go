@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // floodMemory is what a flood of connections may cost a node: it has at most 1024 of them at a
@@ -18,6 +20,7 @@ const floodMemory = 256 << 20
 // Connections that say nothing, or never finish their handshake, cost a node bounded memory and
 // keep no client out. Method: 10,000 of them, or as many as the system lets this process open.
 func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	if runtime.GOOS != "linux" {
 		t.Skip("it knows the memory of processes on Linux only")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // Goal: nodes that are stopped gracefully lose nothing, and the others continue. Method: stop the
@@ -38,6 +39,7 @@ func TestStoppedNodesLoseNothing(t *testing.T) {
 // Goal: the loss of acknowledged writes is found (PROC-4). Method: all nodes are killed and
 // restarted with empty disks, as new nodes; the history must have no order.
 func TestLossOfAllDisksIsFound(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx := testContext(t)
 	c := startCluster(t)
@@ -65,6 +67,7 @@ func TestLossOfAllDisksIsFound(t *testing.T) {
 // Goal: `bench --record` writes a complete history through a fail-over, and `check history` passes
 // it. Method: bench on three processes; the leader is killed, and restarted once another leads.
 func TestBenchRecordsALinearizableHistoryThroughAFailOver(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	c := startCluster(t)
 	ctx := testContext(t)

@@ -24,13 +24,9 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// program is the path of the holdfast program; it is built once. With -short the test is skipped,
-// as all that need the program start processes.
+// program is the path of the holdfast program; it is built once.
 func program(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	binary, err := SharedProgram()
 	require.NoError(t, err)
 	return binary
@@ -47,14 +43,6 @@ func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithDeadline(t.Context(), end.Add(-20*time.Second)) // left for the logs
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// requireLong skips a test that takes too long for each `go test`.
-func requireLong(t *testing.T) {
-	t.Helper()
-	if os.Getenv("HOLDFAST_LONG") == "" {
-		t.Skip("it takes long: run `make test-long`, or set HOLDFAST_LONG")
-	}
 }
 
 // newCluster is a cluster of the holdfast program, none of whose nodes runs yet. It ends with the

@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // An insecure cluster becomes a secure one by a rolling restart, while clients work:
 // no operation fails, and the history is linearizable. Afterwards nobody gets in without a
 // certificate.
 func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	ctx, dir := testContext(t), createCerts(t, "--nodes", "1=127.0.0.1,2=127.0.0.1,3=127.0.0.1", "--users", "app1")
 	certs := func(name string) string { return filepath.Join(dir, name) }

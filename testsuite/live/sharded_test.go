@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // Goal: when real nodes join, leave and die under load, the partitions follow, and clients notice
@@ -18,7 +19,7 @@ import (
 // restarted only when its replicas are elsewhere, and returns.
 func TestPartitionsFollowTheNodesUnderLoad(t *testing.T) {
 	t.Parallel()
-	requireLong(t)
+	testsize.Require(t, testsize.Long)
 	c := newCluster(t, ClusterConfig{Name: "sharded", Nodes: 5, InitialMembers: 3, Partitions: 16, Flags: []string{"--dead-after", "6s"}})
 	ctx := testContext(t)
 	require.NoError(t, c.StartAll(ctx, 1, 2, 3))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -16,6 +17,7 @@ import (
 // Goal: nothing finds a sound program, so an ablation says that everything is needed. Method: a
 // made-up finding.
 func TestAblationOfNothingFindsNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
 	found := &hunt.Report{Runs: 1, Found: &hunt.Found{Seed: 3, Oracle: "liveness"}}
 	for _, sharded := range []bool{false, true} {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -79,6 +80,7 @@ func TestPlansOfRejectionsAreInUse(t *testing.T) {
 // Goal: only the rule that a mutant names confirms its claim, in a run or in a test (MUT-6).
 // Method: a small tree whose hunter and tests fail in different ways.
 func TestOnlyTheNamedRuleIsARejection(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := newSmallBoard(t)
 	const rule = "Commit/own-term"
 	for _, c := range []struct {
@@ -111,6 +113,7 @@ func TestOnlyTheNamedRuleIsARejection(t *testing.T) {
 // Goal: a rejection that takes many seeds gets a kept plan, and a stale plan only costs a search.
 // Method: record a plan, then change its seed.
 func TestPlansOfRejectionsAreReplayed(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := newSmallBoard(t)
 	t.Setenv("REJECTION", "specification/Commit/own-term")
 	m := &b.all[0]

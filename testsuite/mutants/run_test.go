@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -159,6 +160,7 @@ func TestEachResultIsReported(t *testing.T) {
 // Goal: a kept plan replaces the search while it exposes its mutant with any nearby seed; without
 // such a plan the mutant is still hunted. Method: record a plan, then change its seed.
 func TestKeptPlansAreReplayed(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := newSmallBoard(t)
 	file := filepath.Join(b.root, plansDir, "SLOW.json")
 	score := func(o *Options) *Score { return b.score(t, o, "SLOW")[0] }

@@ -2,7 +2,6 @@ package mutants
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/shrink"
 )
@@ -17,9 +17,7 @@ import (
 // Goal: a planted bug is found and shrunk to a readable plan, which passes without the bug. Method:
 // Figure 8, a bug that is found within seconds, in a program of its own.
 func TestAPlantedBugIsShrunk(t *testing.T) {
-	if os.Getenv("HOLDFAST_LONG") == "" {
-		t.Skip("builds a program and simulates hundreds of plans: run `make test-long`")
-	}
+	testsize.Require(t, testsize.Long)
 	o := ShrinkOptions{Root: "../..", Only: []string{"COMM-01"}, From: 1, Runs: 1000, Workers: 2, Dir: t.TempDir()}
 	list, err := ShrinkAll(t.Context(), o)
 	require.NoError(t, err)

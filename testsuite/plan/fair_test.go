@@ -6,13 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // Goal: drawn plans are fair, so that shrinking can begin with them (PLAN-4). Method: the plans of
 // many seeds.
 func TestDrawnPlansAreFair(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range testsize.Pick[uint64](300, 3000, 3000) {
 		require.NoError(t, plan.Draw(seed).Fair(), "seed %d", seed)
 		require.NoError(t, plan.DrawSharded(seed).Fair(), "seed %d, sharded", seed)
 	}

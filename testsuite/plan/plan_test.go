@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 func encoded(t require.TestingT, p *Plan) string {
@@ -20,6 +22,7 @@ func encoded(t require.TestingT, p *Plan) string {
 // Goal: every kind of fault is drawn, and plans with all of them are valid and survive their file.
 // Method: draw many seeds, encode and decode.
 func TestDrawnPlansOfAllKindsSurviveTheirFile(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	seen := make(map[FaultKind]int)
 	for seed := range uint64(400) {
 		p := Draw(seed)

@@ -7,11 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // Goal: with each strategy a plan is a function of its seed and its parents, can be executed, and
 // is fair (EXPLORE-2). Method: seeds of both kinds of clusters, and generations of mutations.
 func TestEveryStrategyMakesSoundPlans(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64Range(0, 1<<50).Draw(t, "seed")
 		sharded := rapid.Bool().Draw(t, "sharded")

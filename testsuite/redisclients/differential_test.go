@@ -14,7 +14,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first sequence of the differential test")
-	sequences = flag.Int("sequences", 0, "the number of its sequences (default 100, or 20,000 with HOLDFAST_LONG)")
+	sequences = flag.Int("sequences", 0, "the number of its sequences (default 100, or 20,000 in long runs)")
 )
 
 // knownDifferences are not failures. A sequence ends at such a difference, because the servers may

@@ -6,7 +6,7 @@
 // testdata/package-lock.json.
 //
 // With the flag -control, the tests of libraries run against redis-server instead of Holdfast. With
-// HOLDFAST_LONG=1, the fault test and the differential test run for longer. The flags -seed and
+// HOLDFAST_TESTS=long, the fault test and the differential test run for longer. The flags -seed and
 // -sequences select the sequences of the differential test.
 //
 // # Invariants

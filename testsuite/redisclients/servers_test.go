@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 var control = flag.Bool("control", false, "run the tests of libraries against redis-server, to check the tests themselves")
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func long() bool { return os.Getenv("HOLDFAST_LONG") != "" }
+func long() bool { return testsize.AtLeast(testsize.Long) }
 
 // newClient returns a client that does not time out, however busy the machine is. It does not retry
 // commands, so the test sees every error.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -14,6 +15,7 @@ import (
 // with and without an observer: the same trace hash, events and verdict; the log has nodes, leaders
 // and faults, in the same bytes twice.
 func TestObserverChangesNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	kinds := map[events.Kind]int{}
 	for seed := uint64(1); seed <= 30; seed++ {
 		for _, draw := range []func(uint64) *plan.Plan{plan.Draw, plan.DrawSharded}[:1+seed%2] {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -45,6 +46,7 @@ func TestAFaultThatMissedIsRepeated(t *testing.T) {
 // kind that does nothing still makes the run inconclusive, within the overtime (RUN-3, RUN-6).
 // Method: the fault of each kind begins just before healing; as it is, and as a no-op.
 func TestOvertimeHelpsOnlyFaultsThatWork(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for _, kind := range plan.Kinds() {
 		t.Run(kind.Name, func(t *testing.T) {
 			p := suited(kind)

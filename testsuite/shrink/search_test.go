@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -112,6 +113,7 @@ func TestEachCandidateIsFairAndTheFingerprintStays(t *testing.T) {
 // Goal: the result is a function of plan and bound (SHRINK-3). Method: the same search with one
 // worker, again, and with others.
 func TestWorkersDoNotChangeTheResult(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	for p, kind := range failing(t) {
 		for _, runs := range []int{20, 300} {
 			one := minimize(t, p, Options{Probe: pretended(kind), Runs: runs})
@@ -174,6 +176,7 @@ func TestPlansThatPassOrWaverAreRefused(t *testing.T) {
 // Goal: another seed is tried where no edit helps. Method: a probe that needs either all operations
 // or another seed.
 func TestOtherSeedsAreTried(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	p := plan.Draw(7)
 	p.Seed = 1000
 	all := len(p.Operations)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/bench"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -22,7 +23,7 @@ func length(t *testing.T) time.Duration {
 		require.NoError(t, err, "HOLDFAST_WEEK")
 		return d
 	}
-	if os.Getenv("HOLDFAST_LONG") != "" {
+	if testsize.AtLeast(testsize.Long) {
 		return 12 * time.Hour
 	}
 	return 6 * time.Hour
@@ -38,6 +39,7 @@ var bounds = map[string]uint64{
 // measure all nodes every five minutes; nothing exceeds its bound, and no average of the last third
 // is more than a fifth above that of the first.
 func TestWhatANodeHoldsStaysFlat(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	d := length(t)
 	before := bench.CPU()
 	r := Measure(Plan(1, d), 5*time.Minute)
@@ -76,6 +78,7 @@ func table(r *Result) string {
 
 // Goal: measuring changes nothing (WEEK-2). Method: the same hour with and without.
 func TestMeasuringChangesNothing(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	p := Plan(2, time.Hour)
 	require.Equal(t, run.Execute(p, run.Options{}).TraceHash, Measure(p, 7*time.Minute).Run.TraceHash)
 }

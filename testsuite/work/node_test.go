@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -30,6 +31,7 @@ const (
 // Goal: the front ends, the client and two-phase commit add only linear work to that of the state
 // machines. Method: large calls through each API, to a real node in virtual time.
 func TestCallsGrowLinearly(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	requireLinear(t, 32, map[string]func(*run){
 		"Go": onNode(goCalls), "Store": onNode(storeCalls), "Redis": onNode(redisCalls), "etcd": onNode(etcdCalls),
 	})

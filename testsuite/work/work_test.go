@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -27,6 +28,7 @@ const (
 )
 
 func TestWorkGrowsLinearly(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	requireLinear(t, 60, map[string]func(*run){
 		"keyspace": onMachine(keyspaceEntries), "native": onMachine(nativeEntries), "client": onMachine(clientTransaction),
 	})
@@ -34,7 +36,7 @@ func TestWorkGrowsLinearly(t *testing.T) {
 
 // requireLinear runs each scenario with several seeds, and each seed at two sizes.
 func requireLinear(t *testing.T, seeds uint64, scenarios map[string]func(*run)) {
-	if os.Getenv("HOLDFAST_LONG") != "" {
+	if testsize.AtLeast(testsize.Long) {
 		seeds *= 34
 	}
 	if os.Getenv(instrumentedVariable) == "" {

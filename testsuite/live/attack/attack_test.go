@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // ATTACK-4: plans of Draw are valid for the simulation, reproducible, and can be carried out
 // completely.
 func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	h, injectors := &live.Holdfast{}, (&nemesis{run: &Run{Store: newActed()}}).engine().Injectors
 	kinds := map[plan.FaultKind]bool{}
 	for seed := range uint64(80) {
@@ -188,6 +190,7 @@ func TestEachKindNeedsItsEvidence(t *testing.T) {
 // Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.
 // Method: a node is paused when it asks for votes, which it does only once the others are killed.
 func TestFaultsWaitForTheirTrigger(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	binary := program(t)
 	const ms = time.Millisecond
@@ -229,12 +232,9 @@ func TestOnlyRunsThatTestedTooLittleAreRepeated(t *testing.T) {
 	}
 }
 
-// program builds the holdfast program, or skips the test with -short.
+// program builds the holdfast program.
 func program(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	return binary
@@ -265,6 +265,7 @@ func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64, options 
 // and removed, under gets, writes, multi-key operations and scans. Each operation must succeed; the
 // directory is read back.
 func TestMembersChangeUnderAttack(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	binary := program(t)
 	p := DrawRegisters(2, false)

@@ -13,6 +13,7 @@ import (
 	faults "github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -68,6 +69,7 @@ func TestMostDrawnPlansHaveABlackout(t *testing.T) {
 // PROC-5: real servers lose unsynced data in a power loss and a blackout, and no acknowledged write
 // with it. One node is already down when the blackout comes.
 func TestServersSurvivePowerLosses(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	binary := program(t)
 	if err := sandbox.Check(); errors.Is(err, sandbox.ErrUnavailable) {
@@ -96,6 +98,7 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 // A node may stop after a disk error, but not lose or contradict anything, and wrong clocks, slow
 // disks and slow links do no harm.
 func TestServersSurviveDiskErrorsAndWrongClocks(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	binary := program(t)
 	if err := cluster.CheckClocks(); err != nil {

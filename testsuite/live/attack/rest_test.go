@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -52,6 +53,7 @@ func TestWhatIsFoundAtRestIsJudged(t *testing.T) {
 // Goal: a sharded cluster whose nodes join, leave and are killed ends as its table says. Method: a
 // short run of real servers; the placement at rest is compared, and so are the tables before.
 func TestPartitionsAreWhereTheyAreToBe(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	binary := program(t)
 	p := DrawRegisters(12, true)

@@ -28,6 +28,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
@@ -56,7 +57,7 @@ func repetitions(full, withRace int) int {
 // seeds returns the range of seeds to run, and whether this is a long run.
 func seeds(t *testing.T) (first, last uint64, long bool) {
 	text := os.Getenv("HOLDFAST_BADINPUT_SEEDS")
-	if text == "" && os.Getenv("HOLDFAST_LONG") != "" {
+	if text == "" && testsize.AtLeast(testsize.Long) {
 		return 1, 10, true
 	}
 	from, to, _ := strings.Cut(cmp.Or(text, "1"), "-")

@@ -10,5 +10,5 @@
 //
 //	HOLDFAST_BADINPUT_SEEDS=1-100 go test -timeout 0 ./testsuite/live/badinput
 //
-// HOLDFAST_LONG runs 10 seeds. Both also add the floods that transfer gigabytes.
+// HOLDFAST_TESTS=long runs 10 seeds. Both also add the floods that transfer gigabytes.
 package badinput

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -78,9 +79,6 @@ func caught(t *testing.T, set func(*Store), faults ...plan.Fault) {
 
 func play(t *testing.T, p *plan.Plan, scale float64, set func(*Store)) (*attack.Result, error) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	require.NoError(t, p.Validate())
 	s, err := New(os.Args[0], t.TempDir(), p.Machines())
 	require.NoError(t, err)
@@ -109,6 +107,7 @@ func TestStaleReplicasAreCaught(t *testing.T) {
 // primary (TARGET-3). Method: the primary is killed with writes that no replica has; it is stalled,
 // so that there are two.
 func TestTwoPrimariesAndLostWritesAreCaught(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, kind := range []plan.FaultKind{plan.Kill, plan.Pause, plan.Isolate} {
 		t.Run(kind.Name, func(t *testing.T) {
@@ -129,6 +128,7 @@ func TestPrimaryAloneIsLinearizable(t *testing.T) {
 // Goal: a fault without effect makes the run inconclusive (ATTACK-1, TARGET-2). Method: a node is
 // cut off from the others where there are no others.
 func TestFaultWithoutEffectIsVacuous(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	p := busy(plan.Fault{At: 600 * time.Millisecond, For: 700 * time.Millisecond, Kind: plan.Isolate, Targets: []int{1}, Param: 1})
 	p.Nodes = 1
@@ -139,12 +139,10 @@ func TestFaultWithoutEffectIsVacuous(t *testing.T) {
 // Goal: ATTACK-2: a timeout is no violation, and the reason has the number of attempts. Method: the
 // only node stays dead, which no valid plan asks for.
 func TestSilenceAfterHealingLeavesTheVerdictUnknown(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	p := busy()
 	p.Nodes, p.StayDead, p.HealAt, p.Operations = 1, []int{1}, time.Second, p.Operations[:100]
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	// The same timeout bounds the start of the node, which takes longer on a busy machine.
 	var failedStart error
 	res := attack.AtAnyPace(verdict.Unknown, func(scale float64) (res *attack.Result) {

@@ -25,9 +25,6 @@ func TestMain(m *testing.M) {
 // today is the path of today's program.
 func today(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	binary, err := live.SharedProgram()
 	require.NoError(t, err)
 	return binary

@@ -8,11 +8,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // The commits of the released versions. .ci/nightly reads newestRelease.
@@ -27,6 +30,13 @@ const (
 const newestLevel = 8
 
 var releases = []string{firstRelease, secondRelease, thirdRelease, newestRelease}
+
+// setsForSize returns the sets of the newest release, and from the full size on those of all.
+func setsForSize() []set {
+	return slices.DeleteFunc(slices.Clone(sets), func(s set) bool {
+		return s.commit != newestRelease && !testsize.AtLeast(testsize.Full)
+	})
+}
 
 // set is the data of one released cluster of three nodes.
 type set struct {

@@ -117,7 +117,7 @@ func requireUsers(ctx context.Context, t *testing.T, c *site) {
 // compare all values.
 func TestReleasedBackupsAreRestored(t *testing.T) {
 	binary := today(t)
-	for _, s := range sets {
+	for _, s := range setsForSize() {
 		if !s.hasFeatures() || s.secure && !s.hasFullBackups() {
 			continue
 		}

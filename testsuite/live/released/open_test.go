@@ -19,7 +19,7 @@ import (
 // keyspaces and a watch position.
 func TestReleasedDataOpens(t *testing.T) {
 	binary := today(t)
-	for _, s := range sets {
+	for _, s := range setsForSize() {
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
 			ctx := patience(t, 5*time.Minute)

@@ -44,7 +44,7 @@ func releasedPrograms(t *testing.T) map[string]string {
 func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
 	if err := exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
-		t.Skipf("the released commit %s is not in this repository (a shallow clone?): `git fetch --unshallow` brings it: %v", commit, err)
+		t.Skipf("there is no commit %s in this repository (a shallow clone?): `git fetch --unshallow` brings it: %v", commit, err)
 	}
 	source, binary := t.TempDir(), filepath.Join(t.TempDir(), "holdfast")
 	root, err := exec.CommandContext(t.Context(), "git", "rev-parse", "--show-toplevel").Output()

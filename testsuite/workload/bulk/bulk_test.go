@@ -1,7 +1,6 @@
 package bulk_test
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -89,9 +89,7 @@ func TestValidateRejectsCallsThatCannotRun(t *testing.T) {
 
 // Goal: drawn plans reach every limit, so that none is listed in vain.
 func TestSeedsReachEveryLimit(t *testing.T) {
-	if os.Getenv("HOLDFAST_LONG") == "" {
-		t.Skip("set HOLDFAST_LONG=1: this takes minutes")
-	}
+	testsize.Require(t, testsize.Long)
 	var missing []string
 	for _, l := range limits.Table {
 		missing = append(missing, limits.Counter(l.Name))

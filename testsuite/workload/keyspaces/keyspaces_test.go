@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 func TestRunsReachTheRareStatesOfLeasesRangesAndWatches(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	missing := []string{
 		"commands executed", "reads checked", "leases expired", "ranges restarted", "watch events checked", "watch fragments",
 		"watches resumed", "watches compacted", "queries of lagging watches", "progress notifications checked",

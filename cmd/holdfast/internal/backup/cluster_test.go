@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -91,6 +92,7 @@ func keepWriting(t testing.TB, cl *client.Client) (stop func()) {
 // Goal: backups of a cluster in use have exactly the state of their moment, and so have clusters
 // into which they are restored. Method: compare each with what the same snapshot shows to clients.
 func TestBackupsOfAClusterInUse(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	endpoints := startCluster(t, 3, 5)
 	cl := servertest.Dial(t, endpoints...)
@@ -196,6 +198,7 @@ func values(state map[string]string) map[string]string {
 // Goal: BAK-4; an interrupted restore is continued by the same command, a finished one changes
 // nothing, and what cannot be restored is rejected before anything is written.
 func TestRestoresContinue(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	b, m := newBench(t, t.TempDir()), newModel(1)
 	for i := range 3000 {

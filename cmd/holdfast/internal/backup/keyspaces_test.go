@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -134,6 +135,7 @@ func TestKeyspacesAreBackedUpAndRestored(t *testing.T) {
 
 // Goal: the leases of a restored keyspace expire, and take their keys with them.
 func TestRestoredLeasesOfKeyspacesExpire(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	b, old := newBench(t, t.TempDir()), newSite(t, startCluster(t, 1, 0)...)
 	// On a busy machine the lease may expire before the backup.
@@ -155,6 +157,7 @@ func TestRestoredLeasesOfKeyspacesExpire(t *testing.T) {
 // Goal: a restore that was interrupted within a keyspace is resumed, and one into a cluster that
 // cannot take the keyspaces writes nothing.
 func TestRestoresOfKeyspacesContinue(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	b, old := newBench(t, t.TempDir()), newSite(t, startCluster(t, 1, 2)...)
 	old.fill("a", 9000)

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
@@ -222,6 +223,7 @@ func requireExits(t *testing.T, cases []exitCase) {
 
 // The commands on a cluster, and reads from any node, have their exit codes.
 func TestExitCodesOfClusterCommandsAndReadsAtAnyNode(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	requireExits(t, []exitCase{
 		{"get user1 --any", nil, exit.OK, ""},
 		{"get nobody --any", nil, exit.NotFound, "value not found"},

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 func TestExitCodesOfTTLCommands(t *testing.T) {
@@ -89,6 +90,7 @@ func (p *program) hoursLeft(key string) int {
 
 // The key has a TTL of 100 hours before each write.
 func TestEveryWriteSetsKeepsOrRemovesTheTTL(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	p := newProgram(t)
 	check := func(hours int, input string, args ...string) {
 		t.Helper()

@@ -11,12 +11,14 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // CLUS-1: each command repeats its request until it is done, and a repeated command is done at
 // once. The leader needs three requests and is behind an endpoint that does not lead.
 func TestCommandsRepeatUntilDone(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, x := range []struct{ line, request, done string }{
 		{"remove 3", `{"remove":{"node":"3"}}`, "Node 3 is removed.\n"},

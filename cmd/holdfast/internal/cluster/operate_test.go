@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -70,6 +71,7 @@ func TestHintsAreFollowed(t *testing.T) {
 // CLUS-2: a request that fails says whether it may have had an effect: not if no node accepted it,
 // otherwise it is unknown.
 func TestFailureReportsWhatIsKnown(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	c := newFakeCluster(t, 2)
 	answered := false
 	ask := func(endpoint string, canceled bool, patience time.Duration) error {

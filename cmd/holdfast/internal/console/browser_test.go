@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
@@ -54,6 +55,7 @@ func sweep(b *chromium.Browser, id string) (legends []string) {
 // what that node measured.
 // Method: kill a node of a dev cluster.
 func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	var c *dev.Cluster
 	for err := error(nil); c == nil; {
@@ -114,6 +116,7 @@ const contrast = `(() => {
 // CONSOLE-5: a slow disk stands out in words, its chart can be opened as a table by keyboard, and
 // everything can be read in both colour schemes, on a narrow screen, too.
 func TestSlowDiskStandsOut(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	address, _ := startNode(t)
 	server := httptest.NewServer(handlerFor(t, address))
@@ -143,6 +146,7 @@ func TestSlowDiskStandsOut(t *testing.T) {
 // CONSOLE-6. Goal: a chart has a gap where a node was down, and shows its values to a mouse and to
 // a finger. The partitions can be filtered, and nothing violates the content security policy.
 func TestChartsAndPartitionsRespond(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	address, _ := startNode(t)
 	server := httptest.NewServer(handlerFor(t, address))

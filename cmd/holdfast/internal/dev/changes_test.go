@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -46,6 +47,7 @@ func ledAll(rows []nodeRow) bool {
 // DEV-4: a node joins, another is drained and removed. The next run has the same nodes and
 // partitions, whatever the flag's default.
 func TestNodesJoinAndAreRemoved(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	o := shardedOptions(t)
 	o.nodes = 2

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -55,9 +56,7 @@ func TestWrongUseIsExplained(t *testing.T) {
 // the simulator can replay the kept plan. The plan takes one second and has a fault that cannot be
 // played.
 func TestRunIsKeptAndItsPlanSimulates(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	testsize.Require(t, testsize.Full)
 	ms := time.Millisecond
 	p := &plan.Plan{
 		Version: plan.Version, Seed: 5, Nodes: 3, Clients: 2, HealAt: time.Second,

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // largeInputs enables the cases that parse megabytes. The race detector makes parsing about 20
@@ -153,6 +154,7 @@ func (l *lines) Read(b []byte) (int, error) {
 
 // PAIRS-3: memory does not grow with the input. Method: 20 MB in each form.
 func TestMemoryIsBounded(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	value, pairs := strings.Repeat("x", 1000), 20_000
 	if !largeInputs {
 		pairs = 200

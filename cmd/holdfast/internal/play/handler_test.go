@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/play"
 )
@@ -96,6 +97,7 @@ func TestPlanCanBeDownloaded(t *testing.T) {
 
 // Goal: a search resumes where it stopped. Method: the first seeds, which violate no guarantee.
 func TestHuntResumes(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	code, response := request(t, "/hunt", `{"from":1}`, nil)
 	require.Equal(t, http.StatusOK, code, response)
 	var h hunted

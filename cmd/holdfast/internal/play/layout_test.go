@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 type screen struct {
@@ -71,6 +72,7 @@ func click(b *chromium.Browser, selector string) {
 // a phone. Method: a real browser takes the steps, and measures the page on each screen after each
 // one.
 func TestFirstScreenHasGuideAndFaults(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))
 	defer server.Close()

@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Goal: a person can drive the page by keyboard and buttons, and pass on what was done. Method: a
 // real browser.
 func TestPageInABrowser(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))
 	defer server.Close()
@@ -75,6 +77,7 @@ func TestPageInABrowser(t *testing.T) {
 // Goal: what is saved can be opened, and replayed. Method: a real browser saves a run and its plan,
 // and opens both.
 func TestFilesCanBeSavedAndOpened(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))
 	defer server.Close()

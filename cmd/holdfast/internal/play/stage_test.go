@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/play"
 )
@@ -62,6 +63,7 @@ const watchMessages = `{` + seekTo + `
 // Goal: the stage shows every kind of cut by its shape, and messages stop there. Method: a plan
 // with one fault after the other, in a real browser. Node 3 leads until the first fault.
 func TestCutLinksAreDrawnAsCut(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))
 	defer server.Close()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/check"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -33,6 +34,7 @@ func (c *testNodes) applied(id env.NodeID) map[uint64]uint64 {
 // with raised revisions. Those of lost partitions start empty, but also with raised revisions
 // (ETCD-7). Method: a fourth node joins, and then the first three are lost.
 func TestKeyspacesMoveAndAreRecovered(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	const partitions = 8
 	c := newNodes(t, 4, 3, partitions)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/check"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -40,6 +41,7 @@ func requireReadable(t *testing.T, cl *client.Client, keys map[string]uint64, lo
 // outside, and are told why. Method: five nodes with 8 partitions, of which three are lost; the
 // last steps are those of the manual.
 func TestFiveNodesLoseThree(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	c := newNodes(t, 6, 5, 8)
 	c.found("old")
@@ -221,6 +223,7 @@ func TestBadInput(t *testing.T) {
 // Goal: RECO-7, versions grow from one recovered cluster to the next although both start from the
 // same data, also in partitions that lost all replicas.
 func TestVersionsGrowAcrossRecoveries(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	c := newNodes(t, 3, 3, 4)
 	for id := range env.NodeID(3) {

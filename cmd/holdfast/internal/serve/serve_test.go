@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
@@ -77,6 +78,7 @@ type mute struct {
 // SERVE-2: only an unreachable node counts as silent. A reachable node that does not respond
 // prevents a node with an empty directory from starting as a new one.
 func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	patience := askTimeout
 	askTimeout = 0
 	t.Cleanup(func() { askTimeout = patience })

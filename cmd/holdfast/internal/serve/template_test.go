@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -28,6 +29,7 @@ const hang = time.Minute
 // with three of them. The fourth starts first, waits for the others, and joins with its advertised
 // address.
 func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
+	testsize.Require(t, testsize.Full)
 	addresses := []string{testport.Address(t), testport.Address(t), testport.Address(t), testport.Address(t)}
 	var peers []string
 	for i, address := range addresses[:3] {
