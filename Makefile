@@ -1,7 +1,7 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist test test-long check check-changed nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
+.PHONY: help build dist test test-full test-long stress branch check check-all check-changed nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -12,14 +12,26 @@ build: ## build the program ./holdfast
 dist: ## build archives, debs and rpms in dist/; VERSION (from git) and PLATFORMS (such as linux/amd64) are optional
 	go run -C deploy/dist -buildvcs=false . -out '$(abspath $(or $(DIST_DIR),dist))' -version '$(VERSION)' -platforms '$(PLATFORMS)'
 
-test: ## run all tests except the long ones
+test: ## run the tests at their default size
 	go test ./...
 
-test-long: ## run all tests, with more seeds and longer scripts
-	HOLDFAST_LONG=1 go test -timeout=60m ./...
+test-full: ## run the tests at their full size, with more seeds and the slow tests
+	HOLDFAST_TESTS=full go test -timeout=30m ./...
 
-check: ## run the gate: everything that CI runs for each change
+test-long: ## run the tests at their long size, with many more seeds and longer scripts
+	HOLDFAST_TESTS=long go test -timeout=5h ./...
+
+stress: ## repeat the added tests, or TESTS (a pattern) of PACKAGE, COUNT (20) times at a LOAD (10)
+	.ci/stress $(PACKAGE) $(if $(PACKAGE),'$(or $(value TESTS),.)')
+
+branch: ## begin a branch: advance the base and the rotation of the gate
+	.ci/run --advance
+
+check: ## run the gate: what CI runs for each change
 	.ci/run
+
+check-all: ## run all checks of the gate, without any selection
+	.ci/run --all
 
 check-changed: ## run only the checks whose inputs differ from the commit SINCE (HEAD)
 	SINCE='$(or $(SINCE),HEAD)' .ci/run
@@ -67,7 +79,7 @@ shrink-mutants: ## plant the bugs SHRINK_MUTANTS (default: all that seeds find),
 	go run ./cmd/holdfast sim shrink $(if $(SHRINK_MUTANTS),--mutant $(SHRINK_MUTANTS),--all-mutants) --out runs/shrinking.md
 
 explore: ## search all schedules of small Raft groups within larger bounds, for hours
-	HOLDFAST_EXPLORE=large go test -count=1 -v -timeout=24h -run 'TestExplore' ./raft
+	HOLDFAST_TESTS=full HOLDFAST_EXPLORE=large go test -count=1 -v -timeout=24h -run 'TestExplore' ./raft
 
 zones: ## compare the linearizability checkers on ZONE_HISTORIES (1200000) histories
 	.ci/nightly zones
@@ -85,7 +97,7 @@ gallery: ## reproduce the findings in examples/attack; GALLERY is a regular expr
 	.ci/nightly gallery
 
 upgrade: ## upgrade clusters of the released programs node by node; RELEASED is COMMIT=PATH,… (default: built from the history)
-	HOLDFAST_RELEASED=$${RELEASED:-build} go test -count=1 -v -timeout=30m ./testsuite/live/released
+	HOLDFAST_TESTS=full HOLDFAST_RELEASED=$${RELEASED:-build} go test -count=1 -v -timeout=30m ./testsuite/live/released
 
 week: ## simulate a week of writes, and check that memory and disk usage do not grow
 	.ci/nightly week

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# With SINCE=COMMIT, .ci/run leaves out the checks whose inputs are the same as in that commit. This
-# file decides which those are. Without SINCE, everything counts as changed.
+# Finds the files, packages and planted bugs that differ from the commit SINCE. Without SINCE,
+# everything counts as changed.
 
 readonly MODULE=github.com/holdfastdb/holdfast
 
@@ -12,19 +12,25 @@ find_changes() {
 		echo "$SCRIPT: SINCE must be a commit, such as origin/main or HEAD, not '$SINCE'" >&2
 		exit 64
 	fi
-	CHANGED_FILES=$(
-		git -c core.quotePath=false diff --name-only --no-renames "$SINCE" --
-		git -c core.quotePath=false ls-files --others --exclude-standard
-	)
-	if changed '^(go\.(mod|sum)|tools\.(mod|sum)|\.ci/(run|changed\.sh|tools\.sh|in-tools-module))$'; then
+	CHANGED_FILES=$(files_changed_since "$SINCE" | without .ci/rotation)
+	if changed '^(go\.(mod|sum)|tools\.(mod|sum)|\.ci/(run|(changed|selection|tools)\.sh|in-tools-module))$'; then
 		echo "the dependencies or the gate differ from $SINCE, so everything is checked"
-		unset SINCE
+		unset SINCE TURN
 		return
 	fi
 	CHANGED_PACKAGES=$(changed_packages)
 	AFFECTED_PACKAGES=$(affected_packages)
 	export SINCE CHANGED_FILES CHANGED_PACKAGES AFFECTED_PACKAGES
 }
+
+files_changed_since() {
+	git -c core.quotePath=false diff --name-only --no-renames "$1" --
+	git -c core.quotePath=false ls-files --others --exclude-standard
+}
+
+# among_lines keeps the lines of its input that are in a list, and without keeps the others.
+among_lines() { grep -xF -e "$1" || true; }
+without() { grep -vxF -e "$1" || true; }
 
 # changed reports whether the name of a changed file matches a regular expression.
 changed() { [[ -z ${SINCE-} ]] || grep -qE "$1" <<<"$CHANGED_FILES"; }
@@ -37,7 +43,18 @@ directories() { sed 's,^,./,; s,/[^/]*$,,'; }
 
 # only_changed keeps those lines of its input that name a changed package.
 only_changed() {
-	if [[ -z ${SINCE-} ]]; then cat; else grep -xF "$CHANGED_PACKAGES" || true; fi
+	if [[ -z ${SINCE-} ]]; then cat; else among_lines "$CHANGED_PACKAGES"; fi
+}
+
+# imported_by prints the packages of the main module that the files below a directory import.
+imported_by() { git grep --untracked -hoE "\"$MODULE/[^\"]+" -- "$1/*.go" | sed "s,^\"$MODULE,.," | sort -u || true; }
+
+# importers_of_changes prints the packages that import a changed package directly.
+importers_of_changes() {
+	local dir
+	for dir in ${CHANGED_PACKAGES-}; do
+		git grep --untracked -lF "\"$MODULE/${dir#./}\"" -- '*.go' | directories || true
+	done
 }
 
 # changed_packages prints the packages with a changed file. Files in a directory without Go code,
@@ -64,7 +81,7 @@ affected_packages() {
 	users() { [[ -z $1 ]] || grep -F "${1//$'\n'/$' \n'} " "$LOGS/deps" | sed 's/ .*//; s/\.test$//; s/_test$//' || true; }
 	if users "$library" | grep -xF ./cmd/holdfast >/dev/null; then program=true; fi
 	{
-		echo . # Its tests read all code and all pages.
+		echo ./internal/lint # Its tests read all code and all pages.
 		echo "$CHANGED_PACKAGES"
 		users "$library"
 		if $program; then users ./testsuite/live; fi # They build the program.
@@ -72,41 +89,18 @@ affected_packages() {
 			git grep -lF "$page" -- '*_test.go' | directories || true
 		done
 		if changed '\.go$'; then echo ./testsuite/mutants; fi # The edits of planted bugs must still apply.
-	} | sort -u | grep -xF "$(cut -d ' ' -f 1 "$LOGS/deps")"
+	} | sort -u | among_lines "$(cut -d ' ' -f 1 "$LOGS/deps")"
 }
 
 # changed_mutants prints the planted bugs whose own files changed, or that edit a changed package.
 changed_mutants() {
 	local dir
 	{
-		sed -nE 's,^testsuite/mutants/(catalogue|plans|plans/[a-z]+)/([^/]+)\.(yaml|json)$,\2,p' <<<"$CHANGED_FILES"
-		for dir in $CHANGED_PACKAGES; do
+		sed -nE 's,^testsuite/mutants/(catalogue|plans|plans/[a-z]+)/([^/]+)\.(yaml|json)$,\2,p' <<<"${CHANGED_FILES-}"
+		for dir in ${CHANGED_PACKAGES-}; do
 			grep -lE "package: ${dir#./}\$" testsuite/mutants/catalogue/*.yaml | sed 's,.*/,,; s,\.yaml$,,' || true
 		done
 	} | sort -u | while read -r id; do
 		[[ ! -e testsuite/mutants/catalogue/$id.yaml ]] || echo "$id"
 	done
-}
-
-# wanted reports whether any input of a step has changed.
-wanted() {
-	[[ -n ${SINCE-} ]] || return 0
-	case $1 in
-	test | programs) changed . ;;
-	compile | format | vet | staticcheck | build) changed '\.go$' ;;
-	race) [[ -n $(concurrent_packages | only_changed) ]] ;;
-	fuzz) [[ -n $(git grep --untracked -l '^func Fuzz' -- '*_test.go' | directories | only_changed) ]] ;;
-	mutants) [[ -n $(changed_mutants) ]] ;;
-	sim) affected ./testsuite/run && changed '^(raft|hashing|kv|netsim|spec|checker|testsuite)/' ;;
-	tidy) changed '\.go$|(^|/)go\.(mod|sum)$' ;;
-	scripts) changed '^\.(ci|github)/|\.sh$|^deploy/' ;;
-	lint) changed '\.([cm]?js|py|html)$|package(-lock)?\.json$|^\.ci/lint' ;;
-	generated) changed '^(kv/kvpb|internal/tools/_protogen)/' ;;
-	upgrade) changed '^(kv/(feature|kvpb|datadir|wal|storage|machine|placement|transfer|peer|node/envelope)|testsuite/live/released)/' ;;
-	redis) changed '^(kv/(redis|resp|lua|service)|testsuite/redisclients)/' ;;
-	etcd) changed '^(kv/(etcd|keyspace)|testsuite/etcdclients)/' ;;
-	manifests | monitoring | install) changed '^deploy/' ;;
-	attack) changed '^(examples/)?attack/' ;;
-	prove) changed '^spec/(lang|proof|prove|solver)/|\.spec$' ;;
-	esac
 }

@@ -22,6 +22,19 @@ skip() { echo "skipped: $*" | tee -a "$STEP_NOTES"; }
 # missing is skip for a program that is not installed. With CI=true it also fails the step.
 missing() { echo "missing: $*" | tee -a "$STEP_NOTES"; }
 
+# leave_out records checks that the step has not selected: leave_out WHAT NAME... The summary has no
+# room for a long list, so that goes to a file.
+leave_out() {
+	local what=$1 step=${STEP_NOTES%.notes}
+	shift
+	if (($# > 60)); then
+		printf '%s\n' "$@" >"$LOGS/${step##*/}.left-out"
+		echo "left out: $# $what, which $LOGS/${step##*/}.left-out lists"
+	elif (($# > 0)); then
+		echo "left out: $what: $*" | fold -s -w 110
+	fi >>"$step.left-out"
+}
+
 in_ci() { [[ ${CI-} == true ]]; }
 
 # among reports whether the first argument is one of the others.
@@ -53,6 +66,8 @@ execute() {
 	if ((JOBS > 1)) && among "$step" "${BACKGROUND[@]-}"; then niceness=10; fi
 	mkdir "$state/$step.tmp"
 	: >"$state/$step.notes"
+	: >"$state/$step.left-out"
+	rm -f "$LOGS/$step.left-out"
 	{
 		time STEP_NOTES=$state/$step.notes STEP_DIR=$state/$step.tmp \
 			nice -n $niceness "$BASH" "$SCRIPT" --step "$step" 2>&1 || status=$?
@@ -106,7 +121,7 @@ finish() {
 	echo "=== $step: $result in $wall s"
 	{
 		printf '  %-12s %5d s %5d s  %s\n' "$step" "$wall" $((user + system)) "$result"
-		sed 's/^/      /' "$notes"
+		sed 's/^/      /' "$notes" "$state/$step.left-out"
 	} >"$state/$step.summary"
 }
 
@@ -174,6 +189,7 @@ summary() {
 		"$passed" "$skipped" "$failed" "$SECONDS" "$cpu"
 	printf '  %-12s %7s %7s\n' step wall CPU
 	for step in "${selected[@]}"; do cat "$state/$step.summary"; done
+	[[ -z $unwanted ]] || echo "  left out, since their inputs have not changed:$unwanted"
 }
 
 main() {
@@ -197,12 +213,13 @@ main() {
 		echo "$SCRIPT: JOBS must be a positive number, not '$JOBS'" >&2
 		return 64
 	fi
-	selected=() running='' passed=0 skipped=0 failed=0 cpu=0
+	selected=() unwanted='' running='' passed=0 skipped=0 failed=0 cpu=0
 	for step in "${STEPS[@]}"; do
 		if (($# > 0)); then
 			among "$step" "$@" || continue
-		elif declare -F wanted >/dev/null; then
-			wanted "$step" || continue
+		elif declare -F wanted >/dev/null && ! wanted "$step"; then
+			unwanted+=" $step"
+			continue
 		fi
 		selected+=("$step")
 	done

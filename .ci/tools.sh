@@ -59,6 +59,8 @@ provide_for_tests() {
 	[[ $OSTYPE == linux* ]] || return 0
 	[[ -n ${HOLDFAST_CHROMIUM-} ]] || have chromium-browser || have google-chrome || provide chromium chromium || true
 	provide systemd-analyze systemd || true
+	provide etcd etcd-server etcd || true # for the drivers of attack
+	provide_for_redis
 	provide_for_languages
 }
 

@@ -16,11 +16,11 @@ concurrency:
 jobs:
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the step `upgrade` builds the released commits
+          fetch-depth: 0 # the selection needs its base, and the step `upgrade` the released commits
           persist-credentials: false
       - uses: ./.github/actions/setup
       - uses: actions/cache@v4
@@ -28,7 +28,7 @@ jobs:
           path: ~/.cache/staticcheck
           key: staticcheck-${{ hashFiles('**/go.mod', 'tools.mod') }}
       - run: .ci/run
-        timeout-minutes: 50 # leaves time for the upload
+        timeout-minutes: 80 # leaves time for the upload
       - if: always()
         run: sed 's/^/    /' runs/ci/summary.txt >>"$GITHUB_STEP_SUMMARY" || true
       - if: failure()
