@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,13 +64,20 @@ func (e *environment) dial(ctx context.Context, address string) (net.Conn, error
 // timers from firing.
 const linkDelay = 500 * time.Microsecond
 
+// bubbleAbandoned is set once a library has frozen a bubble, whose goroutines then never end.
+var bubbleAbandoned atomic.Bool
+
 // inVirtualTime runs a test in parallel with the others, in a bubble of testing/synctest. Its
 // clusters have real files, and a network in memory. However busy the machine is, no timeout
 // expires early. The test cannot have subtests, or use sockets. A test with continuous load, or of
 // what the operating system does, belongs in real time.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	var began atomic.Bool
 	stuck, frozen := bubble.Run(t, func(t *testing.T) {
+		if began.Swap(true) {
+			bubbleAbandoned.Store(true)
+		}
 		network := memnet.New(memnet.Options{})
 		network.SetLinks(func(memnet.Route) memnet.Link { return memnet.Link{Delay: linkDelay} })
 		environmentOf(t).memory = network.Start(netip.MustParseAddr("127.0.0.1"))

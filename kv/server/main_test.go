@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log"
 	"log/slog"
 	"maps"
 	"net"
@@ -41,7 +42,12 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", strconv.Itoa(max(parallel, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(m)
+	if m.Run() != 0 || bubbleAbandoned.Load() {
+		return // The exit status is that of m.Run.
+	}
+	if err := goleak.Find(); err != nil {
+		log.Fatalf("goroutines have outlived the tests: %v", err)
+	}
 }
 
 // hang is the time after which a wait is abandoned. It only ends tests that hang, and says nothing
