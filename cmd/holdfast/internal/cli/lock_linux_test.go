@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -19,6 +20,13 @@ import (
 // test runs.
 func startLockServer(t *testing.T) *client.Client {
 	n := testnode.Start(t)
+	// The program would obey the caller's variables, or warn about those that are meant for tests.
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HOLDFAST_") {
+			t.Setenv(name, "") // This restores it after the test.
+			require.NoError(t, os.Unsetenv(name))
+		}
+	}
 	t.Setenv("HOLDFAST_ENDPOINTS", n.Address)
 	t.Setenv("HOLDFAST_TIMEOUT", "10m")
 	return n.Client
