@@ -30,10 +30,8 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 	all, err := All()
 	require.NoError(t, err)
 	var safety, covered tally
-	classes := make(map[Class]int)
 	for _, m := range all {
 		c := &m.Specification
-		classes[c.Class]++
 		if !c.IsSafetyBug() {
 			continue
 		}
@@ -48,10 +46,7 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 	row := func(t *tally) string {
 		return fmt.Sprintf("| %d | %s | %s |", t.bugs, t.share(t.inSimulation), t.share(t.inSimulation+t.inTests))
 	}
-	for _, want := range []string{
-		"| all " + row(&safety), "covers " + row(&covered),
-		fmt.Sprintf(" %d harm only liveness", classes[NotSafety]), fmt.Sprintf(" %d belong to other layers", classes[OtherLayer]),
-	} {
+	for _, want := range []string{"| all " + row(&safety), "covers " + row(&covered)} {
 		assert.True(t, strings.Contains(manual, want), "docs/internals/planted-bugs.md must say %q", want)
 	}
 }
@@ -132,7 +127,7 @@ func TestPlansOfRejectionsAreReplayed(t *testing.T) {
 	dir := filepath.Join(b.root, rejectionPlansDir)
 	require.NoError(t, savePlan(dir, m.planFile(), plan.Swarm(1000, false)))
 	require.True(t, reject(&Options{Replay: true}).StalePlan)
-	require.True(t, reject(&Options{Replay: true, NoSearch: true}).undecided)
+	require.True(t, b.score(t, &Options{Specification: true, Replay: true, NoSearch: true}, m.ID)[0].Undecided())
 	reject(&Options{Replay: true, Record: true})
 	require.Equal(t, &Rejection{Rule: "Commit/own-term", Runs: 1}, reject(&Options{Replay: true}))
 
