@@ -36,7 +36,7 @@ func smallPlan(faults ...plan.Fault) *plan.Plan {
 // executeWith runs a plan on a calm network. prepare may be nil.
 func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Result {
 	if race.Enabled {
-		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead")
+		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead: make test-full")
 	}
 	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare})
 }
