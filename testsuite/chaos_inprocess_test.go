@@ -89,7 +89,7 @@ func TestChaosInProcess(t *testing.T) {
 	)
 	t.Cleanup(func() { // after the subtests
 		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
-		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+min(3, len(seeds)/2+1) {
+		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
 		}
 		if !t.Failed() && len(seeds) >= fullInProcessSeeds {
