@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	if m.Run() != 0 || bubbleAbandoned.Load() {
-		return // The exit status is that of m.Run.
+		return // Package testing exits with the result of m.Run.
 	}
 	if err := goleak.Find(); err != nil {
 		log.Fatalf("goroutines have outlived the tests: %v", err)

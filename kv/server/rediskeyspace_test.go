@@ -35,9 +35,8 @@ func (r *redisClient) requireTTL(key string, want time.Duration) {
 }
 
 // REDIS-3: commands on the whole keyspace take effect in the order of their pipeline.
-func TestRedisKeyspaceCommands(t *testing.T) { inVirtualTime(t, testRedisKeyspaceCommands) }
-
-func testRedisKeyspaceCommands(t *testing.T) {
+func TestRedisKeyspaceCommands(t *testing.T) {
+	t.Parallel() // TIME needs the real clock.
 	c := forRedis(t, 1, hang)
 	c.awaitLevel()
 	r := c.redis(1)
@@ -55,7 +54,7 @@ func testRedisKeyspaceCommands(t *testing.T) {
 	awaitKeyspace("db0:keys=2,expires=1,avg_ttl=0\r\n")
 	r.converse("FLUSHALL ASYNC => OK")
 	awaitKeyspace("")
-	require.Regexp(t, `^\["\d{9,10}" "\d{1,6}"\]$`, r.do("TIME")[0])
+	require.Regexp(t, `^\["\d{10}" "\d{1,6}"\]$`, r.do("TIME")[0])
 }
 
 func TestRedisFlushKeepsDistributedLocks(t *testing.T) {

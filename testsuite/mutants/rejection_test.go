@@ -30,8 +30,10 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 	all, err := All()
 	require.NoError(t, err)
 	var safety, covered tally
+	classes := make(map[Class]int)
 	for _, m := range all {
 		c := &m.Specification
+		classes[c.Class]++
 		if !c.IsSafetyBug() {
 			continue
 		}
@@ -46,7 +48,10 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 	row := func(t *tally) string {
 		return fmt.Sprintf("| %d | %s | %s |", t.bugs, t.share(t.inSimulation), t.share(t.inSimulation+t.inTests))
 	}
-	for _, want := range []string{"| all " + row(&safety), "covers " + row(&covered)} {
+	for _, want := range []string{
+		"| all " + row(&safety), "covers " + row(&covered),
+		fmt.Sprintf(" %d harm only liveness", classes[NotSafety]), fmt.Sprintf(" %d belong to other layers", classes[OtherLayer]),
+	} {
 		assert.True(t, strings.Contains(manual, want), "docs/internals/planted-bugs.md must say %q", want)
 	}
 }
