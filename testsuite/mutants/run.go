@@ -170,7 +170,6 @@ func (o *Options) expose(ctx context.Context, b *Builder, s *Score) (err error) 
 		}
 		s.StalePlan = !o.Record
 		if o.NoSearch {
-			s.undecided = true
 			return nil
 		}
 	}

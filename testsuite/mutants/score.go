@@ -24,14 +24,13 @@ type Score struct {
 
 	// onlyRejection is set if the oracles or the test that the mutant names were not tried.
 	onlyRejection bool
-	// undecided is set if no search has followed the stale plan.
-	undecided bool
 }
 
 // Undecided reports whether stale plans, after which Options.NoSearch has forbidden a search, are
 // the only reason why the mutant was not found.
 func (s *Score) Undecided() bool {
-	exposed := s.onlyRejection || s.exposed() || s.undecided
+	notSearched := s.StalePlan && len(s.Hunts) == 0
+	exposed := s.onlyRejection || s.exposed() || notSearched
 	rejected := !s.rejectionFailed() || s.Rejection.undecided
 	return s.Err == nil && exposed && rejected && !s.Found()
 }
