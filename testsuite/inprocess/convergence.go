@@ -83,7 +83,7 @@ func (c *convergence) note(node uint64, g *kvpb.GroupStatus) {
 
 // finish waits until nothing lags. A node with a hung disk may lag forever.
 func (c *convergence) finish(ctx context.Context) error {
-	if planHas(c.run.Plan, plan.HangDisk) {
+	if c.run.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	committed := map[uint64]uint64{}

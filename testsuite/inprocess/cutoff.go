@@ -26,7 +26,7 @@ const cutOffTime, cutOffTimeouts = 3 * time.Second, 10
 func newCutOff(r *Run) *Activity {
 	s := r.Stream("cut-off")
 	// Without check-quorum, which operators cannot disable, a leader never notices.
-	if s.IntN(3) == 0 || r.Plan.Settings.NoCheckQuorum || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(3) == 0 || r.Plan.Settings.NoCheckQuorum || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {

@@ -33,7 +33,7 @@ type keyspace struct {
 
 func newKeyspace(r *Run) *Activity {
 	s := r.Stream("keyspace")
-	if s.IntN(3) == 2 || r.Plan.Upgrade != nil || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(3) == 2 || r.Plan.Upgrade != nil || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {

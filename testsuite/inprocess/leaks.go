@@ -26,7 +26,7 @@ const OracleLeaks = "leaks"
 const leakBound = time.Minute
 
 func newLeakCheck(r *Run) *Activity {
-	if planHas(r.Plan, plan.HangDisk) { // its requests stay in flight
+	if r.Plan.Has(plan.HangDisk) { // its requests stay in flight
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {

@@ -63,7 +63,7 @@ type doomedWrite struct {
 
 // losesMajority reports whether a run ends with a recovery.
 func losesMajority(r *Run) bool {
-	return r.Stream("loses-majority").IntN(5) < 2 && r.Plan.Nodes > 1 && r.Plan.Restored == nil && !planHas(r.Plan, plan.HangDisk)
+	return r.Stream("loses-majority").IntN(5) < 2 && r.Plan.Nodes > 1 && r.Plan.Restored == nil && !r.Plan.Has(plan.HangDisk)
 }
 
 func newLostMajority(r *Run) *Activity {

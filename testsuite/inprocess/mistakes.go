@@ -84,7 +84,7 @@ func (m *mistakes) check(n *Node, req proto.Message, resp codedResponse) {
 }
 
 func (m *mistakes) finish(ctx context.Context) error {
-	if planHas(m.run.Plan, plan.HangDisk) {
+	if m.run.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	pairs, err := scanAll(ctx, m.run.Operator, mistakenKey)

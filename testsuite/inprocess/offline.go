@@ -23,7 +23,7 @@ const OracleStoredData = "stored-data"
 // newOfflineCheck verifies the data of two stopped nodes at the end of a run.
 func newOfflineCheck(r *Run) *Activity {
 	return &Activity{Check: func() {
-		if r.processes.Load() > 0 || planHas(r.Plan, plan.HangDisk) {
+		if r.processes.Load() > 0 || r.Plan.Has(plan.HangDisk) {
 			return
 		}
 		nodes := slices.DeleteFunc(slices.Clone(r.Cluster.Nodes), func(n *Node) bool {

@@ -14,7 +14,7 @@ import (
 // then break, or it is left to time out.
 func (e *execution) interruptWrites(ctx context.Context) error {
 	s, nodes := e.Stream("outage"), dependentNodes(e.Cluster)
-	if s.IntN(2) == 0 || len(nodes) == 0 || planHas(e.Plan, plan.HangDisk) {
+	if s.IntN(2) == 0 || len(nodes) == 0 || e.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	n, breaks := plan.Pick(s, nodes...), s.IntN(2) == 0

@@ -99,7 +99,7 @@ func newPermissions(r *Run) *Activity {
 		return nil
 	}
 	p := &permissions{
-		run: r, line: access.NewTimeline(len(r.Cluster.Nodes)), removals: planHas(r.Plan, plan.Retire),
+		run: r, line: access.NewTimeline(len(r.Cluster.Nodes)), removals: r.Plan.Has(plan.Retire),
 		writes: map[string]*guardedCall{}, left: map[string]leftBehind{},
 	}
 	p.admin = newAdministrator(p)
@@ -108,10 +108,6 @@ func newPermissions(r *Run) *Activity {
 		p.locked(func() { p.line.Started(n.Number) })
 	})
 	return &Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart}
-}
-
-func planHas(p *plan.Plan, kind plan.FaultKind) bool {
-	return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == kind })
 }
 
 func (p *permissions) locked(f func()) {
@@ -206,7 +202,7 @@ func (p *permissions) received(c *guardedCall, key []byte) {
 
 // finish waits until the newest list is in effect everywhere, and looks for denied writes.
 func (p *permissions) finish(ctx context.Context) error {
-	if planHas(p.run.Plan, plan.HangDisk) {
+	if p.run.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	if p.run.Plan.Upgrade == nil || p.admin.version > 0 { // the feature level may be too low otherwise
@@ -250,7 +246,7 @@ func (p *permissions) restart(ctx context.Context) error {
 	r, s := p.run, p.run.Stream("permissions/restart")
 	n := plan.Pick(s, r.Cluster.Nodes...)
 	before := n.Status()
-	if p.admin.version == 0 || before.GetTableVersion() < p.admin.version || n.isDamaged() || planHas(r.Plan, plan.HangDisk) || losesMajority(r) {
+	if p.admin.version == 0 || before.GetTableVersion() < p.admin.version || n.isDamaged() || r.Plan.Has(plan.HangDisk) || losesMajority(r) {
 		return nil
 	}
 	// The node stores the list in the background, which takes a few syncs.

@@ -86,7 +86,7 @@ func (l *lostMajority) decide(survivors []*Node) ([]recovery.Inspection, *recove
 	case err == nil:
 		l.run.Logf("RECOVERING %+v; the survivors had committed %v", p.Groups, l.committed)
 		return all, p
-	case errors.Is(err, recovery.ErrNotNeeded), errors.Is(err, recovery.ErrEmpty), planHas(l.run.Plan, plan.Retire):
+	case errors.Is(err, recovery.ErrNotNeeded), errors.Is(err, recovery.ErrEmpty), l.run.Plan.Has(plan.Retire):
 		l.run.Logf("there is no recovery: %v", err) // a removed node does not have the users
 	default:
 		l.violate("plan", "the disks of %v give no plan: %v", survivors, err)

@@ -13,7 +13,7 @@ import (
 func newRelocation(r *Run) *Activity {
 	s := r.Stream("relocation")
 	// Nodes that have joined would need the new addresses of each other, which they are not given.
-	if s.IntN(4) > 0 || !r.Plan.Sharded() || planHas(r.Plan, plan.Join) || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(4) > 0 || !r.Plan.Sharded() || r.Plan.Has(plan.Join) || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {

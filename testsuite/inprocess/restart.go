@@ -23,7 +23,7 @@ const restartKey = "restart/counter"
 // newRestart restarts a node of a healed cluster while a Redis client pipelines increments to it.
 func newRestart(r *Run) *Activity {
 	s := r.Stream("restart")
-	if s.IntN(3) > 0 || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(3) > 0 || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {

@@ -26,7 +26,7 @@ type revocation struct {
 
 func newRevocation(r *Run) *Activity {
 	s := r.Stream("revocation")
-	if s.IntN(3) > 0 || r.Plan.Upgrade != nil || losesMajority(r) || planHas(r.Plan, plan.HangDisk) {
+	if s.IntN(3) > 0 || r.Plan.Upgrade != nil || losesMajority(r) || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) (err error) {

@@ -32,7 +32,7 @@ type rotation struct {
 }
 
 func newRotation(r *Run) *Activity {
-	if r.Cluster.PKI == nil || losesMajority(r) || planHas(r.Plan, plan.HangDisk) || r.Stream("rotates").IntN(3) == 0 {
+	if r.Cluster.PKI == nil || losesMajority(r) || r.Plan.Has(plan.HangDisk) || r.Stream("rotates").IntN(3) == 0 {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error { return (&rotation{run: r, next: newPKI(r, ClusterName).CA}).play(ctx) }}

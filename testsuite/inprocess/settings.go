@@ -36,7 +36,7 @@ func newSettingsCheck(r *Run) *Activity {
 }
 
 func (c *settingsCheck) finish(ctx context.Context) error {
-	if planHas(c.run.Plan, plan.HangDisk) { // a node with a hung disk may claim to lead forever
+	if c.run.Plan.Has(plan.HangDisk) { // a node with a hung disk may claim to lead forever
 		return nil
 	}
 	o := newOperator(c.run)
@@ -65,8 +65,8 @@ func (c *settingsCheck) compare(table *kvpb.PlacementResponse, n *kvpb.PlacedNod
 		{"partitions", int(table.Partitions), cfg.Partitions, false},
 		{"replicas", int(table.Replicas), cfg.Replicas, false},
 		{"address", n.Address, cfg.Members[cfg.Node], false},
-		{"zone", n.Zone, cfg.Zone, planHas(c.run.Plan, plan.Rezone)},
-		{"weight", n.Weight, cmp.Or(cfg.Weight, hashing.DefaultWeight), planHas(c.run.Plan, plan.Reweight)},
+		{"zone", n.Zone, cfg.Zone, c.run.Plan.Has(plan.Rezone)},
+		{"weight", n.Weight, cmp.Or(cfg.Weight, hashing.DefaultWeight), c.run.Plan.Has(plan.Reweight)},
 	} {
 		if s.got != s.want && !s.changed {
 			c.run.Report(verdict.Violationf(OracleSettings, s.name, "node %d was started with the %s %#v, but the table has %#v", n.Node, s.name, s.want, s.got))

@@ -212,3 +212,8 @@ func (p *Plan) drawRestarts(s *rand.Rand) {
 		at += cut.For + Between(s, timeout, 20*timeout)
 	}
 }
+
+// Has reports whether the plan has a fault of a kind.
+func (p *Plan) Has(kind FaultKind) bool {
+	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
+}

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -76,5 +75,5 @@ func (p *Plan) Upgraded(node int) time.Duration {
 // ReachesMaxLevel reports whether the healed cluster must get to the highest feature level. That
 // needs the consent of all members, which a node that stays down or whose disk hangs cannot give.
 func (p *Plan) ReachesMaxLevel() bool {
-	return len(p.StayDead) == 0 && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == HangDisk })
+	return len(p.StayDead) == 0 && !p.Has(HangDisk)
 }

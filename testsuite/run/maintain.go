@@ -2,7 +2,6 @@ package run
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -14,7 +13,7 @@ import (
 // maintain does what an operator does to a healthy cluster that nobody uses: a group hands over its
 // leadership, and a node restarts. Requests would hide what does not work by itself.
 func (r *runner) maintain() {
-	hangs := slices.ContainsFunc(r.plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.HangDisk })
+	hangs := r.plan.Has(plan.HangDisk)
 	if len(r.violations) > 0 || hangs {
 		return
 	}

@@ -19,7 +19,7 @@ import (
 // node that lost its data needs a new replica, a learner that awaits promotion must become a voter,
 // and a watch must see the last changes. Plans with a hung disk are exempt.
 func (r *runner) unrepaired() string {
-	if slices.ContainsFunc(r.plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.HangDisk }) {
+	if r.plan.Has(plan.HangDisk) {
 		return ""
 	}
 	if r.plan.Sharded() {
