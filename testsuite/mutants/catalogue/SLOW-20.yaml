@@ -3,8 +3,8 @@ title: a snapshot is retried during the cooldown, so partitions take turns at re
 origin: own
 source: "package flow, FLOW-5"
 directed:
-  package: ./testsuite/inprocess
-  run: TestBackupsOfSlowClusters
+  package: ./kv/client
+  run: TestSnapshotIsRetriedAfterTheCooldown
 edits:
   - package: kv/client
     func: Client.Snapshot
