@@ -39,6 +39,15 @@ func TestRejection(t *testing.T) {
 	}
 }
 
+var runs int
+
+func TestByChance(t *testing.T) {
+	runs++
+	if runs == 3 {
+		TestSum(t)
+	}
+}
+
 func TestBlind(t *testing.T)   {}
 func TestBroken(t *testing.T)  { t.Fail() }
 func TestSkipped(t *testing.T) { t.Skip() }
@@ -97,6 +106,7 @@ func smallCatalogue() []Mutant {
 	return []Mutant{
 		bySeeds("SLOW", "seed == 50 || seed == 666"), bySeeds("HARMLESS", "false"), moved,
 		byTest("TestSum"), byTest("TestBlind"), byTest("TestBroken"), byTest("TestSkipped"), byTest("TestMissing"),
+		byTest("TestByChance"),
 	}
 }
 
@@ -143,6 +153,7 @@ func TestEachResultIsReported(t *testing.T) {
 		"MOVED":       "mutant MOVED: edit 1: the old code does not occur in Sum: the old code is in Fails",
 		"TestBroken":  "fails without the planted bug too",
 		"TestSkipped": "neither passed nor failed", "TestMissing": "neither passed nor failed",
+		"TestByChance": "found (directed)",
 	}
 	scores := newSmallBoard(t).score(t, &Options{Workers: 4})
 	require.Len(t, scores, len(want))
@@ -153,7 +164,7 @@ func TestEachResultIsReported(t *testing.T) {
 		} else {
 			require.Equal(t, want[id], s.Status(), id)
 		}
-		require.Equal(t, id == "SLOW" || id == "TestSum", s.Found(), id)
+		require.Equal(t, id == "SLOW" || id == "TestSum" || id == "TestByChance", s.Found(), id)
 	}
 }
 
