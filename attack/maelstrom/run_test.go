@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/maelstrom"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testcache"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
@@ -39,7 +40,11 @@ var buildExample = sync.OnceValues(func() (bin string, err error) {
 		return "", err
 	}
 	bin = filepath.Join(binDir, "node")
-	if out, err := exec.Command("go", "build", "-o", bin, "../../examples/maelstrom").CombinedOutput(); err != nil {
+	const example = "../../examples/maelstrom"
+	if err := testcache.DependOn(context.Background(), example); err != nil {
+		return "", err
+	}
+	if out, err := exec.Command("go", "build", "-o", bin, example).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
 	return bin, nil

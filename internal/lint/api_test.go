@@ -17,10 +17,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testcache"
 )
 
 // releasedAPI has the exported names of the released packages, as of the newest release.
-const releasedAPI = "internal/lint/testdata/api.txt"
+const releasedAPI = "testdata/api.txt"
 
 var rewriteAPI = flag.Bool("rewrite-api", false, "write "+releasedAPI+" with today's names; only for a release")
 
@@ -42,11 +44,13 @@ func (a api) add(format string, args ...any) { a[fmt.Sprintf(format, args...)] =
 // export data.
 func exportData(t *testing.T, packages []string) types.Importer {
 	t.Helper()
-	args := []string{"list", "-buildvcs=false", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}"}
+	var paths []string
 	for _, p := range packages {
-		args = append(args, "./"+p)
+		paths = append(paths, modulePath+"/"+p)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", args...)
+	require.NoError(t, testcache.DependOn(t.Context(), paths...))
+	args := []string{"list", "-buildvcs=false", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}"}
+	cmd := exec.CommandContext(t.Context(), "go", append(args, paths...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	require.NoError(t, err)

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"maps"
 	"net/url"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -198,18 +197,18 @@ func expandBraces(word string) []string {
 // Goal: no link in the documentation leads nowhere. Method: resolve the file and the anchor of
 // every relative link in every Markdown file.
 func TestDocsLinksResolve(t *testing.T) {
-	requireNone(t, loadManual(t, os.DirFS(".")).brokenLinks(), "Update the link, or restore the file or heading.")
+	requireNone(t, loadManual(t, moduleFiles).brokenLinks(), "Update the link, or restore the file or heading.")
 }
 
 // Goal: a reader can find every page. Method: look for each page of docs among the README's links.
 func TestDocsPagesAreLinkedFromTheReadme(t *testing.T) {
-	requireNone(t, loadManual(t, os.DirFS(".")).unlistedPages(), "Add the page to a table at the end of README.md.")
+	requireNone(t, loadManual(t, moduleFiles).unlistedPages(), "Add the page to a table at the end of README.md.")
 }
 
 // Goal: the maps of the code follow the code when it moves. Method: look up every path that they
 // write in backticks.
 func TestDocsNameOnlyPathsThatExist(t *testing.T) {
-	m := loadManual(t, os.DirFS("."))
+	m := loadManual(t, moduleFiles)
 	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/glossary.md"} {
 		t.Run(page, func(t *testing.T) {
 			require.NotEmpty(t, m.pages[page])
@@ -221,9 +220,8 @@ func TestDocsNameOnlyPathsThatExist(t *testing.T) {
 // Goal: comments, help texts and error messages send nobody to a page that has moved. Method: look
 // up every path of a page in the Go files, apart from this file, which invents some.
 func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
-	tree := os.DirFS(".")
 	var missing []finding
-	require.NoError(t, fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(moduleFiles, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -232,9 +230,9 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 		case d.IsDir() || path.Ext(name) != ".go" || name == "internal/lint/docs_test.go":
 			return nil
 		}
-		content, err := fs.ReadFile(tree, name)
+		content, err := fs.ReadFile(moduleFiles, name)
 		for _, page := range pagePath.FindAllString(string(content), -1) {
-			if !exists(tree, page) && !exists(tree, path.Join(path.Dir(name), page)) {
+			if !exists(moduleFiles, page) && !exists(moduleFiles, path.Join(path.Dir(name), page)) {
 				missing = append(missing, finding{name, page + " does not exist"})
 			}
 		}
@@ -246,9 +244,9 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 // Goal: the code in the guide to the Go client compiles and prints what the guide says. Method:
 // each Go block must be an excerpt of the client's examples, apart from indentation.
 func TestDocsQuoteTheClientExamples(t *testing.T) {
-	guide, err := os.ReadFile("docs/go-client.md")
+	guide, err := fs.ReadFile(moduleFiles, "docs/go-client.md")
 	require.NoError(t, err)
-	examples, err := os.ReadFile("kv/client/example_test.go")
+	examples, err := fs.ReadFile(moduleFiles, "kv/client/example_test.go")
 	require.NoError(t, err)
 	unindent := func(code []byte) string { return strings.ReplaceAll(string(code), "\t", "") }
 	blocks := goBlock.FindAllSubmatch(guide, -1)

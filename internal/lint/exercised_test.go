@@ -53,12 +53,12 @@ func TestTheTestbedCallsAllOfTheGoClient(t *testing.T) {
 
 // objectsUsedIn returns what the identifiers of a package refer to, without its tests.
 func objectsUsedIn(t *testing.T, imports types.Importer, dir string) map[*ast.Ident]types.Object {
-	p, err := build.ImportDir(dir, 0)
+	p, err := build.ImportDir(filepath.Join(moduleRoot, dir), 0)
 	require.NoError(t, err)
 	fset, info := token.NewFileSet(), &types.Info{Uses: map[*ast.Ident]types.Object{}}
 	var files []*ast.File
 	for _, name := range p.GoFiles {
-		file, err := parser.ParseFile(fset, filepath.Join(dir, name), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 		require.NoError(t, err)
 		files = append(files, file)
 	}

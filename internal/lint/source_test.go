@@ -17,13 +17,11 @@ import (
 
 const modulePath = "github.com/holdfastdb/holdfast"
 
-// TestMain changes to the root of the module, from which the tests name all files.
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../.."); err != nil {
-		panic(err)
-	}
-	m.Run()
-}
+// moduleRoot is the directory from which the tests name all files. They must not change to it in
+// TestMain: `go test` would miss which files they read, and reuse its result after a change.
+const moduleRoot = "../.."
+
+var moduleFiles = os.DirFS(moduleRoot)
 
 // source is one parsed Go file.
 type source struct {
@@ -82,7 +80,7 @@ func importPath(spec *ast.ImportSpec) string {
 func loadTree(t *testing.T) []source {
 	t.Helper()
 	var tree []source
-	require.NoError(t, fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(moduleFiles, ".", func(name string, d fs.DirEntry, err error) error {
 		base := path.Base(name)
 		switch {
 		case err != nil:
@@ -90,7 +88,7 @@ func loadTree(t *testing.T) []source {
 		case d.IsDir() && name != "." && (base[0] == '.' || base == "testdata" || base == "holdfast-data" || name == "runs"):
 			return fs.SkipDir
 		case !d.IsDir() && path.Ext(name) == ".go":
-			content, err := os.ReadFile(name)
+			content, err := fs.ReadFile(moduleFiles, name)
 			require.NoError(t, err)
 			tree = append(tree, parseSource(t, name, string(content)))
 		}

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/internal/testcache"
 )
 
 // newCommand describes a program that runs without the HOLDFAST_ variables of this process.
@@ -56,6 +57,9 @@ func Exec(ctx context.Context, stdin, binary string, args ...string) (Exit, erro
 func Build(ctx context.Context, dir string) (string, error) {
 	binary := filepath.Join(dir, "holdfast")
 	const program = "github.com/holdfastdb/holdfast/cmd/holdfast"
+	if err := testcache.DependOn(ctx, program); err != nil {
+		return "", fmt.Errorf("live: building holdfast: %w", err)
+	}
 	// Unlike `go build`, `go run` keeps the executable in the build cache, so the tests of all
 	// packages share one link. With -exec it runs `cp EXECUTABLE binary`.
 	args := []string{"run", "-buildvcs=false", "-exec", "cp", program, binary}
