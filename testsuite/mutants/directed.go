@@ -11,10 +11,6 @@ import (
 // testTimeout is the default of `go test`, which a test binary does not have by itself.
 const testTimeout = "10m"
 
-// directedRuns is how often a test runs with its mutant before the mutant counts as not found.
-// Load trials do not repeat exactly, and some miss their bug in one run of 25.
-const directedRuns = "5"
-
 // runTest runs a directed test with a mutant switched on, or with none if m is nil, and reports
 // whether the test failed. A test that did not run, or did not finish, is an error.
 func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant) (failed bool, output []byte, err error) {
@@ -23,9 +19,7 @@ func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant) (failed
 		return false, nil, err
 	}
 	cmd := exec.CommandContext(ctx, program, "-test.v", "-test.failfast", "-test.timeout", testTimeout, "-test.run", test.Run)
-	if m != nil {
-		cmd.Args = append(cmd.Args, "-test.count", directedRuns) // The first failure ends the runs.
-	}
+	cmd.Args = append(cmd.Args, fmt.Sprint("-test.count=", max(test.Runs, 1)))
 	cmd.Dir = filepath.Join(b.root, test.Package)
 	// Property tests try the same cases each time, and neither shrink nor save the failing one.
 	cmd.Env = append(Environ(m), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true")

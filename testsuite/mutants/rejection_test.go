@@ -94,9 +94,9 @@ func TestOnlyTheNamedRuleIsARejection(t *testing.T) {
 		{"SLOW", "specification/" + rule, Classification{Class: Covered}, "rejected", "found"},
 		{"HARMLESS", "", Classification{Class: Covered}, "missed", "NOT FOUND"},
 		{"HARMLESS", "", Classification{Class: Outside}, "outside", "NOT FOUND"},
-		{"TestSum", "", Classification{Rule: rule, Test: Directed{"./store", "TestRejection"}}, "rejected (test)", "found (directed)"},
-		{"TestSum", "", Classification{Rule: rule, Test: Directed{"./store", "TestSum"}}, "NOT REJECTED", "NOT REJECTED"},
-		{"TestSum", "", Classification{Rule: rule, Test: Directed{"./store", "TestBlind"}}, "NOT REJECTED", "NOT REJECTED"},
+		{"TestSum", "", Classification{Rule: rule, Test: Directed{Package: "./store", Run: "TestRejection"}}, "rejected (test)", "found (directed)"},
+		{"TestSum", "", Classification{Rule: rule, Test: Directed{Package: "./store", Run: "TestSum"}}, "NOT REJECTED", "NOT REJECTED"},
+		{"TestSum", "", Classification{Rule: rule, Test: Directed{Package: "./store", Run: "TestBlind"}}, "NOT REJECTED", "NOT REJECTED"},
 	} {
 		t.Setenv("REJECTION", c.fingerprint)
 		picked, err := pick(b.all, []string{c.id})

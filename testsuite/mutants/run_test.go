@@ -48,6 +48,13 @@ func TestByChance(t *testing.T) {
 	}
 }
 
+func TestFlaky(t *testing.T) {
+	runs++
+	if runs == 3 {
+		t.Fail()
+	}
+}
+
 func TestBlind(t *testing.T)   {}
 func TestBroken(t *testing.T)  { t.Fail() }
 func TestSkipped(t *testing.T) { t.Skip() }
@@ -99,14 +106,20 @@ func smallCatalogue() []Mutant {
 	}
 	byTest := func(test string) Mutant {
 		edit := overlay.Edit{Package: "store", Func: "Sum", Old: "+", New: "-"}
-		return Mutant{ID: test, Directed: Directed{"./store", test}, Edits: []overlay.Edit{edit}}
+		return Mutant{ID: test, Directed: Directed{Package: "./store", Run: test}, Edits: []overlay.Edit{edit}}
+	}
+	repeated := func(test string) Mutant {
+		m := byTest(test)
+		m.ID += "-repeated"
+		m.Directed.Runs = 5
+		return m
 	}
 	moved := bySeeds("MOVED", "true")
 	moved.Edits[0].Func = "Sum"
 	return []Mutant{
 		bySeeds("SLOW", "seed == 50 || seed == 666"), bySeeds("HARMLESS", "false"), moved,
 		byTest("TestSum"), byTest("TestBlind"), byTest("TestBroken"), byTest("TestSkipped"), byTest("TestMissing"),
-		byTest("TestByChance"),
+		byTest("TestByChance"), repeated("TestByChance"), repeated("TestFlaky"),
 	}
 }
 
@@ -153,7 +166,8 @@ func TestEachResultIsReported(t *testing.T) {
 		"MOVED":       "mutant MOVED: edit 1: the old code does not occur in Sum: the old code is in Fails",
 		"TestBroken":  "fails without the planted bug too",
 		"TestSkipped": "neither passed nor failed", "TestMissing": "neither passed nor failed",
-		"TestByChance": "found (directed)",
+		"TestByChance": "NOT FOUND", "TestByChance-repeated": "found (directed)",
+		"TestFlaky-repeated": "fails without the planted bug too",
 	}
 	scores := newSmallBoard(t).score(t, &Options{Workers: 4})
 	require.Len(t, scores, len(want))
@@ -164,7 +178,7 @@ func TestEachResultIsReported(t *testing.T) {
 		} else {
 			require.Equal(t, want[id], s.Status(), id)
 		}
-		require.Equal(t, id == "SLOW" || id == "TestSum" || id == "TestByChance", s.Found(), id)
+		require.Equal(t, id == "SLOW" || id == "TestSum" || id == "TestByChance-repeated", s.Found(), id)
 	}
 }
 

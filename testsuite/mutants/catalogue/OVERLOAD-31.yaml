@@ -5,6 +5,7 @@ source: "Holdfast c365d486"
 directed:
   package: ./testsuite/inprocess
   run: TestLoadTrials/reads
+  runs: 5
 edits:
   - package: kv/grpcio
     func: NewKV

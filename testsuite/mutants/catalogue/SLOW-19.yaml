@@ -5,6 +5,7 @@ source: "Holdfast c365d486; FLOW-5"
 directed:
   package: ./testsuite/inprocess
   run: TestBackupsOfSlowClusters
+  runs: 5
 edits:
   - package: kv/flow
     func: GrantPause
