@@ -83,7 +83,25 @@ func (w *writeWindow) observe(now env.Instant, o *op, latency time.Duration, she
 		// A write also seems fast if those ahead of it were shed, so the limit must grow in steps.
 		limit = min(limit, max(o.group.writeLimit, minWriteBytes)+o.smallBytes/4)
 	}
+	if o.atFloor(latency) {
+		limit = max(limit, o.reopenedLimit(latency))
+	}
 	o.group.writeLimit = max(limit, 1)
+}
+
+// atFloor reports whether a write has met the target, and was about as fast as through a minimal
+// window. The margin allows for a few other writes in its batch.
+func (o *op) atFloor(latency time.Duration) bool {
+	return latency <= o.group.writeFloor.Value()*9/8 && latency < o.targetLatency()
+}
+
+// reopenedLimit returns a limit with room for one more write, which can double the window in a
+// round trip. On slow machines the floor is close to the target, so scaling alone would take about
+// ten round trips to reopen a window.
+func (o *op) reopenedLimit(latency time.Duration) int {
+	// The writes must meet their deadlines even if the bandwidth is already used up.
+	inTime := flow.Scale(o.windowUsed, latency, o.giveUpAt().Sub(o.submitted))
+	return min(o.group.writeLimit+o.smallBytes, 2*o.windowUsed, inTime)
 }
 
 // usualTarget returns the latency that the windows aim at, unless the machines are slow.

@@ -58,7 +58,46 @@ func TestWriteLimitGrowsOnSlowMachines(t *testing.T) {
 	for range 3 {
 		w.observe(0, o, time.Second, false)
 	}
-	require.Equal(t, 24<<10, o.group.writeLimit)
+	require.Equal(t, 32<<10, o.group.writeLimit)
+}
+
+// fillWindow sends as many writes of 8 KiB as the window allows, and completes them as one batch
+// while other calls are shed. It returns their number.
+func fillWindow(g *group, latencyOf func(writes int) time.Duration) int {
+	var w writeWindow
+	var batch []*op
+	for w.hasRoom(g, 1) {
+		o := &op{group: g, smallBytes: 8 << 10, deadline: 2 * second}
+		w.charge(o)
+		batch = append(batch, o)
+	}
+	for _, o := range batch {
+		w.observe(0, o, latencyOf(len(batch)), true)
+	}
+	g.writeBytes = 0
+	return len(batch)
+}
+
+// CORE-43: the elections after a slowdown close the window. It must reopen quickly, although each
+// write takes half of its timeout.
+func TestWriteWindowReopensWithinAFewRoundTrips(t *testing.T) {
+	g := &group{writeLimit: 1}
+	slowLink := func(int) time.Duration { return time.Second }
+	for range 3 {
+		fillWindow(g, slowLink)
+	}
+	require.GreaterOrEqual(t, fillWindow(g, slowLink), 16)
+}
+
+// CORE-43: a latency at the floor does not prove that there is spare bandwidth.
+func TestReopeningWindowMeetsDeadlinesIfTheBandwidthIsLow(t *testing.T) {
+	const roundTrip = 1400 * time.Millisecond
+	const perWrite = 125 * time.Millisecond
+	g := &group{writeLimit: 1}
+	narrowLink := func(writes int) time.Duration { return max(roundTrip, time.Duration(writes)*perWrite) }
+	for range 20 {
+		require.LessOrEqual(t, narrowLink(fillWindow(g, narrowLink)), 2*time.Second)
+	}
 }
 
 // CORE-43: a limit of 41 KiB admits three writes of 16 KiB. If they take a little longer than the
