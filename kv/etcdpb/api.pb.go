@@ -380,6 +380,55 @@ func (AlarmRequest_AlarmAction) EnumDescriptor() ([]byte, []int) {
 	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{29, 0}
 }
 
+type AlarmMember_AlarmType int32
+
+const (
+	AlarmMember_NONE    AlarmMember_AlarmType = 0
+	AlarmMember_NOSPACE AlarmMember_AlarmType = 1
+	AlarmMember_CORRUPT AlarmMember_AlarmType = 2
+)
+
+// Enum value maps for AlarmMember_AlarmType.
+var (
+	AlarmMember_AlarmType_name = map[int32]string{
+		0: "NONE",
+		1: "NOSPACE",
+		2: "CORRUPT",
+	}
+	AlarmMember_AlarmType_value = map[string]int32{
+		"NONE":    0,
+		"NOSPACE": 1,
+		"CORRUPT": 2,
+	}
+)
+
+func (x AlarmMember_AlarmType) Enum() *AlarmMember_AlarmType {
+	p := new(AlarmMember_AlarmType)
+	*p = x
+	return p
+}
+
+func (x AlarmMember_AlarmType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AlarmMember_AlarmType) Descriptor() protoreflect.EnumDescriptor {
+	return file_kv_etcdpb_api_proto_enumTypes[7].Descriptor()
+}
+
+func (AlarmMember_AlarmType) Type() protoreflect.EnumType {
+	return &file_kv_etcdpb_api_proto_enumTypes[7]
+}
+
+func (x AlarmMember_AlarmType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AlarmMember_AlarmType.Descriptor instead.
+func (AlarmMember_AlarmType) EnumDescriptor() ([]byte, []int) {
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{30, 0}
+}
+
 type ResponseHeader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -2350,6 +2399,154 @@ func (x *AlarmRequest) GetAction() AlarmRequest_AlarmAction {
 	return AlarmRequest_GET
 }
 
+type AlarmMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	MemberID      uint64                 `protobuf:"varint,1,opt,name=memberID,proto3" json:"memberID,omitempty"`
+	Alarm         AlarmMember_AlarmType  `protobuf:"varint,2,opt,name=alarm,proto3,enum=holdfast.etcd.AlarmMember_AlarmType" json:"alarm,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmMember) Reset() {
+	*x = AlarmMember{}
+	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmMember) ProtoMessage() {}
+
+func (x *AlarmMember) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmMember.ProtoReflect.Descriptor instead.
+func (*AlarmMember) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *AlarmMember) GetMemberID() uint64 {
+	if x != nil {
+		return x.MemberID
+	}
+	return 0
+}
+
+func (x *AlarmMember) GetAlarm() AlarmMember_AlarmType {
+	if x != nil {
+		return x.Alarm
+	}
+	return AlarmMember_NONE
+}
+
+type AlarmResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Alarms        []*AlarmMember         `protobuf:"bytes,2,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmResponse) Reset() {
+	*x = AlarmResponse{}
+	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmResponse) ProtoMessage() {}
+
+func (x *AlarmResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmResponse.ProtoReflect.Descriptor instead.
+func (*AlarmResponse) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *AlarmResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *AlarmResponse) GetAlarms() []*AlarmMember {
+	if x != nil {
+		return x.Alarms
+	}
+	return nil
+}
+
+type MemberListRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Linearizable  bool                   `protobuf:"varint,1,opt,name=linearizable,proto3" json:"linearizable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberListRequest) Reset() {
+	*x = MemberListRequest{}
+	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberListRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberListRequest) ProtoMessage() {}
+
+func (x *MemberListRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberListRequest.ProtoReflect.Descriptor instead.
+func (*MemberListRequest) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *MemberListRequest) GetLinearizable() bool {
+	if x != nil {
+		return x.Linearizable
+	}
+	return false
+}
+
 type StatusResponse struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Header           *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -2359,8 +2556,10 @@ type StatusResponse struct {
 	RaftIndex        uint64                 `protobuf:"varint,5,opt,name=raftIndex,proto3" json:"raftIndex,omitempty"`
 	RaftTerm         uint64                 `protobuf:"varint,6,opt,name=raftTerm,proto3" json:"raftTerm,omitempty"`
 	RaftAppliedIndex uint64                 `protobuf:"varint,7,opt,name=raftAppliedIndex,proto3" json:"raftAppliedIndex,omitempty"`
+	Errors           []string               `protobuf:"bytes,8,rep,name=errors,proto3" json:"errors,omitempty"`
 	DbSizeInUse      int64                  `protobuf:"varint,9,opt,name=dbSizeInUse,proto3" json:"dbSizeInUse,omitempty"`
 	StorageVersion   string                 `protobuf:"bytes,11,opt,name=storageVersion,proto3" json:"storageVersion,omitempty"`
+	DbSizeQuota      int64                  `protobuf:"varint,12,opt,name=dbSizeQuota,proto3" json:"dbSizeQuota,omitempty"`
 	// downgradeInfo is always empty, but some clients require it.
 	DowngradeInfo *Empty `protobuf:"bytes,13,opt,name=downgradeInfo,proto3" json:"downgradeInfo,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2369,7 +2568,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2580,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_api_proto_msgTypes[30]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2593,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{30}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StatusResponse) GetHeader() *ResponseHeader {
@@ -2446,6 +2645,13 @@ func (x *StatusResponse) GetRaftAppliedIndex() uint64 {
 	return 0
 }
 
+func (x *StatusResponse) GetErrors() []string {
+	if x != nil {
+		return x.Errors
+	}
+	return nil
+}
+
 func (x *StatusResponse) GetDbSizeInUse() int64 {
 	if x != nil {
 		return x.DbSizeInUse
@@ -2458,6 +2664,13 @@ func (x *StatusResponse) GetStorageVersion() string {
 		return x.StorageVersion
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetDbSizeQuota() int64 {
+	if x != nil {
+		return x.DbSizeQuota
+	}
+	return 0
 }
 
 func (x *StatusResponse) GetDowngradeInfo() *Empty {
@@ -2477,7 +2690,7 @@ type AuthenticateRequest struct {
 
 func (x *AuthenticateRequest) Reset() {
 	*x = AuthenticateRequest{}
-	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2702,7 @@ func (x *AuthenticateRequest) String() string {
 func (*AuthenticateRequest) ProtoMessage() {}
 
 func (x *AuthenticateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_api_proto_msgTypes[31]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2715,7 @@ func (x *AuthenticateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthenticateRequest.ProtoReflect.Descriptor instead.
 func (*AuthenticateRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{31}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AuthenticateRequest) GetName() string {
@@ -2529,7 +2742,7 @@ type AuthenticateResponse struct {
 
 func (x *AuthenticateResponse) Reset() {
 	*x = AuthenticateResponse{}
-	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2754,7 @@ func (x *AuthenticateResponse) String() string {
 func (*AuthenticateResponse) ProtoMessage() {}
 
 func (x *AuthenticateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_api_proto_msgTypes[32]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2767,7 @@ func (x *AuthenticateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthenticateResponse.ProtoReflect.Descriptor instead.
 func (*AuthenticateResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{32}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AuthenticateResponse) GetHeader() *ResponseHeader {
@@ -2581,7 +2794,7 @@ type AuthStatusResponse struct {
 
 func (x *AuthStatusResponse) Reset() {
 	*x = AuthStatusResponse{}
-	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2806,7 @@ func (x *AuthStatusResponse) String() string {
 func (*AuthStatusResponse) ProtoMessage() {}
 
 func (x *AuthStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_api_proto_msgTypes[33]
+	mi := &file_kv_etcdpb_api_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2819,7 @@ func (x *AuthStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthStatusResponse.ProtoReflect.Descriptor instead.
 func (*AuthStatusResponse) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{33}
+	return file_kv_etcdpb_api_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AuthStatusResponse) GetHeader() *ResponseHeader {
@@ -2819,7 +3032,19 @@ const file_kv_etcdpb_api_proto_rawDesc = "" +
 	"\x03GET\x10\x00\x12\f\n" +
 	"\bACTIVATE\x10\x01\x12\x0e\n" +
 	"\n" +
-	"DEACTIVATE\x10\x02\"\xfd\x02\n" +
+	"DEACTIVATE\x10\x02\"\x96\x01\n" +
+	"\vAlarmMember\x12\x1a\n" +
+	"\bmemberID\x18\x01 \x01(\x04R\bmemberID\x12:\n" +
+	"\x05alarm\x18\x02 \x01(\x0e2$.holdfast.etcd.AlarmMember.AlarmTypeR\x05alarm\"/\n" +
+	"\tAlarmType\x12\b\n" +
+	"\x04NONE\x10\x00\x12\v\n" +
+	"\aNOSPACE\x10\x01\x12\v\n" +
+	"\aCORRUPT\x10\x02\"z\n" +
+	"\rAlarmResponse\x125\n" +
+	"\x06header\x18\x01 \x01(\v2\x1d.holdfast.etcd.ResponseHeaderR\x06header\x122\n" +
+	"\x06alarms\x18\x02 \x03(\v2\x1a.holdfast.etcd.AlarmMemberR\x06alarms\"7\n" +
+	"\x11MemberListRequest\x12\"\n" +
+	"\flinearizable\x18\x01 \x01(\bR\flinearizable\"\xb7\x03\n" +
 	"\x0eStatusResponse\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1d.holdfast.etcd.ResponseHeaderR\x06header\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x16\n" +
@@ -2827,9 +3052,11 @@ const file_kv_etcdpb_api_proto_rawDesc = "" +
 	"\x06leader\x18\x04 \x01(\x04R\x06leader\x12\x1c\n" +
 	"\traftIndex\x18\x05 \x01(\x04R\traftIndex\x12\x1a\n" +
 	"\braftTerm\x18\x06 \x01(\x04R\braftTerm\x12*\n" +
-	"\x10raftAppliedIndex\x18\a \x01(\x04R\x10raftAppliedIndex\x12 \n" +
+	"\x10raftAppliedIndex\x18\a \x01(\x04R\x10raftAppliedIndex\x12\x16\n" +
+	"\x06errors\x18\b \x03(\tR\x06errors\x12 \n" +
 	"\vdbSizeInUse\x18\t \x01(\x03R\vdbSizeInUse\x12&\n" +
-	"\x0estorageVersion\x18\v \x01(\tR\x0estorageVersion\x12:\n" +
+	"\x0estorageVersion\x18\v \x01(\tR\x0estorageVersion\x12 \n" +
+	"\vdbSizeQuota\x18\f \x01(\x03R\vdbSizeQuota\x12:\n" +
 	"\rdowngradeInfo\x18\r \x01(\v2\x14.holdfast.etcd.EmptyR\rdowngradeInfo\"E\n" +
 	"\x13AuthenticateRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -2854,8 +3081,8 @@ func file_kv_etcdpb_api_proto_rawDescGZIP() []byte {
 }
 
 var (
-	file_kv_etcdpb_api_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-	file_kv_etcdpb_api_proto_msgTypes  = make([]protoimpl.MessageInfo, 34)
+	file_kv_etcdpb_api_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+	file_kv_etcdpb_api_proto_msgTypes  = make([]protoimpl.MessageInfo, 37)
 	file_kv_etcdpb_api_proto_goTypes   = []any{
 		RangeRequest_SortOrder(0),        // 0: holdfast.etcd.RangeRequest.SortOrder
 		RangeRequest_SortTarget(0),       // 1: holdfast.etcd.RangeRequest.SortTarget
@@ -2864,93 +3091,100 @@ var (
 		WatchCreateRequest_FilterType(0), // 4: holdfast.etcd.WatchCreateRequest.FilterType
 		Event_EventType(0),               // 5: holdfast.etcd.Event.EventType
 		AlarmRequest_AlarmAction(0),      // 6: holdfast.etcd.AlarmRequest.AlarmAction
-		(*ResponseHeader)(nil),           // 7: holdfast.etcd.ResponseHeader
-		(*KeyValue)(nil),                 // 8: holdfast.etcd.KeyValue
-		(*RangeRequest)(nil),             // 9: holdfast.etcd.RangeRequest
-		(*RangeResponse)(nil),            // 10: holdfast.etcd.RangeResponse
-		(*RangeStreamResponse)(nil),      // 11: holdfast.etcd.RangeStreamResponse
-		(*PutRequest)(nil),               // 12: holdfast.etcd.PutRequest
-		(*PutResponse)(nil),              // 13: holdfast.etcd.PutResponse
-		(*DeleteRangeRequest)(nil),       // 14: holdfast.etcd.DeleteRangeRequest
-		(*DeleteRangeResponse)(nil),      // 15: holdfast.etcd.DeleteRangeResponse
-		(*RequestOp)(nil),                // 16: holdfast.etcd.RequestOp
-		(*ResponseOp)(nil),               // 17: holdfast.etcd.ResponseOp
-		(*Compare)(nil),                  // 18: holdfast.etcd.Compare
-		(*TxnRequest)(nil),               // 19: holdfast.etcd.TxnRequest
-		(*TxnResponse)(nil),              // 20: holdfast.etcd.TxnResponse
-		(*CompactionRequest)(nil),        // 21: holdfast.etcd.CompactionRequest
-		(*Empty)(nil),                    // 22: holdfast.etcd.Empty
-		(*HeaderResponse)(nil),           // 23: holdfast.etcd.HeaderResponse
-		(*WatchRequest)(nil),             // 24: holdfast.etcd.WatchRequest
-		(*WatchCreateRequest)(nil),       // 25: holdfast.etcd.WatchCreateRequest
-		(*WatchCancelRequest)(nil),       // 26: holdfast.etcd.WatchCancelRequest
-		(*WatchResponse)(nil),            // 27: holdfast.etcd.WatchResponse
-		(*Event)(nil),                    // 28: holdfast.etcd.Event
-		(*LeaseGrantRequest)(nil),        // 29: holdfast.etcd.LeaseGrantRequest
-		(*LeaseRequest)(nil),             // 30: holdfast.etcd.LeaseRequest
-		(*LeaseResponse)(nil),            // 31: holdfast.etcd.LeaseResponse
-		(*LeaseStatus)(nil),              // 32: holdfast.etcd.LeaseStatus
-		(*LeaseLeasesResponse)(nil),      // 33: holdfast.etcd.LeaseLeasesResponse
-		(*Member)(nil),                   // 34: holdfast.etcd.Member
-		(*MemberListResponse)(nil),       // 35: holdfast.etcd.MemberListResponse
-		(*AlarmRequest)(nil),             // 36: holdfast.etcd.AlarmRequest
-		(*StatusResponse)(nil),           // 37: holdfast.etcd.StatusResponse
-		(*AuthenticateRequest)(nil),      // 38: holdfast.etcd.AuthenticateRequest
-		(*AuthenticateResponse)(nil),     // 39: holdfast.etcd.AuthenticateResponse
-		(*AuthStatusResponse)(nil),       // 40: holdfast.etcd.AuthStatusResponse
+		AlarmMember_AlarmType(0),         // 7: holdfast.etcd.AlarmMember.AlarmType
+		(*ResponseHeader)(nil),           // 8: holdfast.etcd.ResponseHeader
+		(*KeyValue)(nil),                 // 9: holdfast.etcd.KeyValue
+		(*RangeRequest)(nil),             // 10: holdfast.etcd.RangeRequest
+		(*RangeResponse)(nil),            // 11: holdfast.etcd.RangeResponse
+		(*RangeStreamResponse)(nil),      // 12: holdfast.etcd.RangeStreamResponse
+		(*PutRequest)(nil),               // 13: holdfast.etcd.PutRequest
+		(*PutResponse)(nil),              // 14: holdfast.etcd.PutResponse
+		(*DeleteRangeRequest)(nil),       // 15: holdfast.etcd.DeleteRangeRequest
+		(*DeleteRangeResponse)(nil),      // 16: holdfast.etcd.DeleteRangeResponse
+		(*RequestOp)(nil),                // 17: holdfast.etcd.RequestOp
+		(*ResponseOp)(nil),               // 18: holdfast.etcd.ResponseOp
+		(*Compare)(nil),                  // 19: holdfast.etcd.Compare
+		(*TxnRequest)(nil),               // 20: holdfast.etcd.TxnRequest
+		(*TxnResponse)(nil),              // 21: holdfast.etcd.TxnResponse
+		(*CompactionRequest)(nil),        // 22: holdfast.etcd.CompactionRequest
+		(*Empty)(nil),                    // 23: holdfast.etcd.Empty
+		(*HeaderResponse)(nil),           // 24: holdfast.etcd.HeaderResponse
+		(*WatchRequest)(nil),             // 25: holdfast.etcd.WatchRequest
+		(*WatchCreateRequest)(nil),       // 26: holdfast.etcd.WatchCreateRequest
+		(*WatchCancelRequest)(nil),       // 27: holdfast.etcd.WatchCancelRequest
+		(*WatchResponse)(nil),            // 28: holdfast.etcd.WatchResponse
+		(*Event)(nil),                    // 29: holdfast.etcd.Event
+		(*LeaseGrantRequest)(nil),        // 30: holdfast.etcd.LeaseGrantRequest
+		(*LeaseRequest)(nil),             // 31: holdfast.etcd.LeaseRequest
+		(*LeaseResponse)(nil),            // 32: holdfast.etcd.LeaseResponse
+		(*LeaseStatus)(nil),              // 33: holdfast.etcd.LeaseStatus
+		(*LeaseLeasesResponse)(nil),      // 34: holdfast.etcd.LeaseLeasesResponse
+		(*Member)(nil),                   // 35: holdfast.etcd.Member
+		(*MemberListResponse)(nil),       // 36: holdfast.etcd.MemberListResponse
+		(*AlarmRequest)(nil),             // 37: holdfast.etcd.AlarmRequest
+		(*AlarmMember)(nil),              // 38: holdfast.etcd.AlarmMember
+		(*AlarmResponse)(nil),            // 39: holdfast.etcd.AlarmResponse
+		(*MemberListRequest)(nil),        // 40: holdfast.etcd.MemberListRequest
+		(*StatusResponse)(nil),           // 41: holdfast.etcd.StatusResponse
+		(*AuthenticateRequest)(nil),      // 42: holdfast.etcd.AuthenticateRequest
+		(*AuthenticateResponse)(nil),     // 43: holdfast.etcd.AuthenticateResponse
+		(*AuthStatusResponse)(nil),       // 44: holdfast.etcd.AuthStatusResponse
 	}
 )
 
 var file_kv_etcdpb_api_proto_depIdxs = []int32{
 	0,  // 0: holdfast.etcd.RangeRequest.sort_order:type_name -> holdfast.etcd.RangeRequest.SortOrder
 	1,  // 1: holdfast.etcd.RangeRequest.sort_target:type_name -> holdfast.etcd.RangeRequest.SortTarget
-	7,  // 2: holdfast.etcd.RangeResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	8,  // 3: holdfast.etcd.RangeResponse.kvs:type_name -> holdfast.etcd.KeyValue
-	10, // 4: holdfast.etcd.RangeStreamResponse.range_response:type_name -> holdfast.etcd.RangeResponse
-	7,  // 5: holdfast.etcd.PutResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	8,  // 6: holdfast.etcd.PutResponse.prev_kv:type_name -> holdfast.etcd.KeyValue
-	7,  // 7: holdfast.etcd.DeleteRangeResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	8,  // 8: holdfast.etcd.DeleteRangeResponse.prev_kvs:type_name -> holdfast.etcd.KeyValue
-	9,  // 9: holdfast.etcd.RequestOp.request_range:type_name -> holdfast.etcd.RangeRequest
-	12, // 10: holdfast.etcd.RequestOp.request_put:type_name -> holdfast.etcd.PutRequest
-	14, // 11: holdfast.etcd.RequestOp.request_delete_range:type_name -> holdfast.etcd.DeleteRangeRequest
-	19, // 12: holdfast.etcd.RequestOp.request_txn:type_name -> holdfast.etcd.TxnRequest
-	10, // 13: holdfast.etcd.ResponseOp.response_range:type_name -> holdfast.etcd.RangeResponse
-	13, // 14: holdfast.etcd.ResponseOp.response_put:type_name -> holdfast.etcd.PutResponse
-	15, // 15: holdfast.etcd.ResponseOp.response_delete_range:type_name -> holdfast.etcd.DeleteRangeResponse
-	20, // 16: holdfast.etcd.ResponseOp.response_txn:type_name -> holdfast.etcd.TxnResponse
+	8,  // 2: holdfast.etcd.RangeResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	9,  // 3: holdfast.etcd.RangeResponse.kvs:type_name -> holdfast.etcd.KeyValue
+	11, // 4: holdfast.etcd.RangeStreamResponse.range_response:type_name -> holdfast.etcd.RangeResponse
+	8,  // 5: holdfast.etcd.PutResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	9,  // 6: holdfast.etcd.PutResponse.prev_kv:type_name -> holdfast.etcd.KeyValue
+	8,  // 7: holdfast.etcd.DeleteRangeResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	9,  // 8: holdfast.etcd.DeleteRangeResponse.prev_kvs:type_name -> holdfast.etcd.KeyValue
+	10, // 9: holdfast.etcd.RequestOp.request_range:type_name -> holdfast.etcd.RangeRequest
+	13, // 10: holdfast.etcd.RequestOp.request_put:type_name -> holdfast.etcd.PutRequest
+	15, // 11: holdfast.etcd.RequestOp.request_delete_range:type_name -> holdfast.etcd.DeleteRangeRequest
+	20, // 12: holdfast.etcd.RequestOp.request_txn:type_name -> holdfast.etcd.TxnRequest
+	11, // 13: holdfast.etcd.ResponseOp.response_range:type_name -> holdfast.etcd.RangeResponse
+	14, // 14: holdfast.etcd.ResponseOp.response_put:type_name -> holdfast.etcd.PutResponse
+	16, // 15: holdfast.etcd.ResponseOp.response_delete_range:type_name -> holdfast.etcd.DeleteRangeResponse
+	21, // 16: holdfast.etcd.ResponseOp.response_txn:type_name -> holdfast.etcd.TxnResponse
 	2,  // 17: holdfast.etcd.Compare.result:type_name -> holdfast.etcd.Compare.CompareResult
 	3,  // 18: holdfast.etcd.Compare.target:type_name -> holdfast.etcd.Compare.CompareTarget
-	18, // 19: holdfast.etcd.TxnRequest.compare:type_name -> holdfast.etcd.Compare
-	16, // 20: holdfast.etcd.TxnRequest.success:type_name -> holdfast.etcd.RequestOp
-	16, // 21: holdfast.etcd.TxnRequest.failure:type_name -> holdfast.etcd.RequestOp
-	7,  // 22: holdfast.etcd.TxnResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	17, // 23: holdfast.etcd.TxnResponse.responses:type_name -> holdfast.etcd.ResponseOp
-	7,  // 24: holdfast.etcd.HeaderResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	25, // 25: holdfast.etcd.WatchRequest.create_request:type_name -> holdfast.etcd.WatchCreateRequest
-	26, // 26: holdfast.etcd.WatchRequest.cancel_request:type_name -> holdfast.etcd.WatchCancelRequest
-	22, // 27: holdfast.etcd.WatchRequest.progress_request:type_name -> holdfast.etcd.Empty
+	19, // 19: holdfast.etcd.TxnRequest.compare:type_name -> holdfast.etcd.Compare
+	17, // 20: holdfast.etcd.TxnRequest.success:type_name -> holdfast.etcd.RequestOp
+	17, // 21: holdfast.etcd.TxnRequest.failure:type_name -> holdfast.etcd.RequestOp
+	8,  // 22: holdfast.etcd.TxnResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	18, // 23: holdfast.etcd.TxnResponse.responses:type_name -> holdfast.etcd.ResponseOp
+	8,  // 24: holdfast.etcd.HeaderResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	26, // 25: holdfast.etcd.WatchRequest.create_request:type_name -> holdfast.etcd.WatchCreateRequest
+	27, // 26: holdfast.etcd.WatchRequest.cancel_request:type_name -> holdfast.etcd.WatchCancelRequest
+	23, // 27: holdfast.etcd.WatchRequest.progress_request:type_name -> holdfast.etcd.Empty
 	4,  // 28: holdfast.etcd.WatchCreateRequest.filters:type_name -> holdfast.etcd.WatchCreateRequest.FilterType
-	7,  // 29: holdfast.etcd.WatchResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	28, // 30: holdfast.etcd.WatchResponse.events:type_name -> holdfast.etcd.Event
+	8,  // 29: holdfast.etcd.WatchResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	29, // 30: holdfast.etcd.WatchResponse.events:type_name -> holdfast.etcd.Event
 	5,  // 31: holdfast.etcd.Event.type:type_name -> holdfast.etcd.Event.EventType
-	8,  // 32: holdfast.etcd.Event.kv:type_name -> holdfast.etcd.KeyValue
-	8,  // 33: holdfast.etcd.Event.prev_kv:type_name -> holdfast.etcd.KeyValue
-	7,  // 34: holdfast.etcd.LeaseResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	7,  // 35: holdfast.etcd.LeaseLeasesResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	32, // 36: holdfast.etcd.LeaseLeasesResponse.leases:type_name -> holdfast.etcd.LeaseStatus
-	7,  // 37: holdfast.etcd.MemberListResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	34, // 38: holdfast.etcd.MemberListResponse.members:type_name -> holdfast.etcd.Member
+	9,  // 32: holdfast.etcd.Event.kv:type_name -> holdfast.etcd.KeyValue
+	9,  // 33: holdfast.etcd.Event.prev_kv:type_name -> holdfast.etcd.KeyValue
+	8,  // 34: holdfast.etcd.LeaseResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	8,  // 35: holdfast.etcd.LeaseLeasesResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	33, // 36: holdfast.etcd.LeaseLeasesResponse.leases:type_name -> holdfast.etcd.LeaseStatus
+	8,  // 37: holdfast.etcd.MemberListResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	35, // 38: holdfast.etcd.MemberListResponse.members:type_name -> holdfast.etcd.Member
 	6,  // 39: holdfast.etcd.AlarmRequest.action:type_name -> holdfast.etcd.AlarmRequest.AlarmAction
-	7,  // 40: holdfast.etcd.StatusResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	22, // 41: holdfast.etcd.StatusResponse.downgradeInfo:type_name -> holdfast.etcd.Empty
-	7,  // 42: holdfast.etcd.AuthenticateResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	7,  // 43: holdfast.etcd.AuthStatusResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	7,  // 40: holdfast.etcd.AlarmMember.alarm:type_name -> holdfast.etcd.AlarmMember.AlarmType
+	8,  // 41: holdfast.etcd.AlarmResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	38, // 42: holdfast.etcd.AlarmResponse.alarms:type_name -> holdfast.etcd.AlarmMember
+	8,  // 43: holdfast.etcd.StatusResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	23, // 44: holdfast.etcd.StatusResponse.downgradeInfo:type_name -> holdfast.etcd.Empty
+	8,  // 45: holdfast.etcd.AuthenticateResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	8,  // 46: holdfast.etcd.AuthStatusResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_kv_etcdpb_api_proto_init() }
@@ -2963,8 +3197,8 @@ func file_kv_etcdpb_api_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcdpb_api_proto_rawDesc), len(file_kv_etcdpb_api_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   34,
+			NumEnums:      8,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

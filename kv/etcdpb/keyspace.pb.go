@@ -53,6 +53,7 @@ const (
 	Failure_LOADING             Failure = 21
 	Failure_NOT_EMPTY           Failure = 22
 	Failure_OTHER_LOAD          Failure = 23
+	Failure_QUOTA_EXCEEDED      Failure = 24
 )
 
 // Enum value maps for Failure.
@@ -82,6 +83,7 @@ var (
 		21: "LOADING",
 		22: "NOT_EMPTY",
 		23: "OTHER_LOAD",
+		24: "QUOTA_EXCEEDED",
 	}
 	Failure_value = map[string]int32{
 		"SUCCESS":             0,
@@ -108,6 +110,7 @@ var (
 		"LOADING":             21,
 		"NOT_EMPTY":           22,
 		"OTHER_LOAD":          23,
+		"QUOTA_EXCEEDED":      24,
 	}
 )
 
@@ -782,9 +785,15 @@ type Summary struct {
 	Leases    int64                  `protobuf:"varint,5,opt,name=leases,proto3" json:"leases,omitempty"`
 	// bytes is the size of the keys and values. history_bytes is the size of what compaction can
 	// delete.
-	Bytes         int64 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	HistoryBytes  int64 `protobuf:"varint,7,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
-	Loading       bool  `protobuf:"varint,8,opt,name=loading,proto3" json:"loading,omitempty"`
+	Bytes        int64 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	HistoryBytes int64 `protobuf:"varint,7,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
+	Loading      bool  `protobuf:"varint,8,opt,name=loading,proto3" json:"loading,omitempty"`
+	// quota bounds bytes and history_bytes together. retention_ms is how long the history is kept.
+	// Both are 0 if they are not set.
+	Quota       int64 `protobuf:"varint,9,opt,name=quota,proto3" json:"quota,omitempty"`
+	RetentionMs int64 `protobuf:"varint,10,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	// full is set while the keyspace rejects growth because of its quota.
+	Full          bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -871,6 +880,27 @@ func (x *Summary) GetHistoryBytes() int64 {
 func (x *Summary) GetLoading() bool {
 	if x != nil {
 		return x.Loading
+	}
+	return false
+}
+
+func (x *Summary) GetQuota() int64 {
+	if x != nil {
+		return x.Quota
+	}
+	return 0
+}
+
+func (x *Summary) GetRetentionMs() int64 {
+	if x != nil {
+		return x.RetentionMs
+	}
+	return 0
+}
+
+func (x *Summary) GetFull() bool {
+	if x != nil {
+		return x.Full
 	}
 	return false
 }
@@ -1029,7 +1059,7 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x06leases\x18\b \x03(\v2\x1c.holdfast.etcd.LeaseResponseR\x06leases\x12/\n" +
 	"\amembers\x18\t \x03(\v2\x15.holdfast.etcd.MemberR\amembers\x124\n" +
 	"\tsummaries\x18\n" +
-	" \x03(\v2\x16.holdfast.etcd.SummaryR\tsummaries\"\xd8\x01\n" +
+	" \x03(\v2\x16.holdfast.etcd.SummaryR\tsummaries\"\xa5\x02\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1c\n" +
@@ -1038,12 +1068,16 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x06leases\x18\x05 \x01(\x03R\x06leases\x12\x14\n" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12#\n" +
 	"\rhistory_bytes\x18\a \x01(\x03R\fhistoryBytes\x12\x18\n" +
-	"\aloading\x18\b \x01(\bR\aloading\"\x9f\x01\n" +
+	"\aloading\x18\b \x01(\bR\aloading\x12\x14\n" +
+	"\x05quota\x18\t \x01(\x03R\x05quota\x12!\n" +
+	"\fretention_ms\x18\n" +
+	" \x01(\x03R\vretentionMs\x12\x12\n" +
+	"\x04full\x18\v \x01(\bR\x04full\"\x9f\x01\n" +
 	"\rAnnouncements\x12;\n" +
 	"\x03all\x18\x01 \x03(\v2).holdfast.etcd.Announcements.AnnouncementR\x03all\x1aQ\n" +
 	"\fAnnouncement\x12-\n" +
 	"\x06member\x18\x01 \x01(\v2\x15.holdfast.etcd.MemberR\x06member\x12\x12\n" +
-	"\x04time\x18\x02 \x01(\x03R\x04time*\xc5\x03\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time*\xd9\x03\n" +
 	"\aFailure\x12\v\n" +
 	"\aSUCCESS\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\r\n" +
@@ -1071,7 +1105,8 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\aLOADING\x10\x15\x12\r\n" +
 	"\tNOT_EMPTY\x10\x16\x12\x0e\n" +
 	"\n" +
-	"OTHER_LOAD\x10\x17B*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
+	"OTHER_LOAD\x10\x17\x12\x12\n" +
+	"\x0eQUOTA_EXCEEDED\x10\x18B*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
 
 var (
 	file_kv_etcdpb_keyspace_proto_rawDescOnce sync.Once

@@ -207,9 +207,7 @@ func (s *Set) QueryFrom(reader env.Reader, name, query []byte, now Now) (encoded
 	case decoding.Unmarshal(query, &q) != nil:
 		err = failure(etcdpb.Failure_MALFORMED)
 	case len(name) == 0:
-		for _, k := range s.all {
-			reply.Summaries = append(reply.Summaries, k.summary())
-		}
+		reply.Summaries = s.Summaries()
 	default:
 		err = k.query(&q, now, reply)
 		idle = err == nil && q.Changes.GetFrom().GetRevision() > k.revision
@@ -245,6 +243,14 @@ func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error)
 		err = k.listLeases(reply)
 	}
 	return err
+}
+
+// Summaries describes all keyspaces, in the order of their names.
+func (s *Set) Summaries() (all []*etcdpb.Summary) {
+	for _, k := range s.all {
+		all = append(all, k.summary())
+	}
+	return all
 }
 
 func (k *space) summary() *etcdpb.Summary {

@@ -164,6 +164,8 @@ const (
 	// ALREADY_QUEUED, with OVERLOADED, rejects a resent read whose earlier copy is probably waiting
 	// for its turn.
 	Reason_ALREADY_QUEUED Reason = 10
+	// NO_SPACE rejects a write that would add data while the disks of its partition are nearly full.
+	Reason_NO_SPACE Reason = 11
 )
 
 // Enum value maps for Reason.
@@ -180,6 +182,7 @@ var (
 		8:  "FEATURE_LEVEL_TOO_LOW",
 		9:  "WAITED_TOO_LONG",
 		10: "ALREADY_QUEUED",
+		11: "NO_SPACE",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -193,6 +196,7 @@ var (
 		"FEATURE_LEVEL_TOO_LOW":  8,
 		"WAITED_TOO_LONG":        9,
 		"ALREADY_QUEUED":         10,
+		"NO_SPACE":               11,
 	}
 )
 
@@ -4610,7 +4614,10 @@ type NodeStatus struct {
 	// responded for a minute, and in versions that do not measure it.
 	Disk *DiskUsage `protobuf:"bytes,19,opt,name=disk,proto3" json:"disk,omitempty"`
 	// problems are what keeps the node from serving at its usual speed, the most severe first.
-	Problems      []*NodeProblem `protobuf:"bytes,20,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []*NodeProblem `protobuf:"bytes,20,rep,name=problems,proto3" json:"problems,omitempty"`
+	// etcd_ports are the addresses at which the node listens for etcd's clients. Versions whose
+	// max_level is below 9 do not report them.
+	EtcdPorts     []*EtcdPort `protobuf:"bytes,21,rep,name=etcd_ports,json=etcdPorts,proto3" json:"etcd_ports,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4785,6 +4792,86 @@ func (x *NodeStatus) GetProblems() []*NodeProblem {
 	return nil
 }
 
+func (x *NodeStatus) GetEtcdPorts() []*EtcdPort {
+	if x != nil {
+		return x.EtcdPorts
+	}
+	return nil
+}
+
+// EtcdPort is an address at which a node serves a keyspace.
+type EtcdPort struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	// url is what the member list of the keyspace says about this address.
+	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	// refusal says why the port rejects its clients, and what to do. It is empty if it serves them.
+	Refusal string `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// confirmed is set if an operator has confirmed that the port serves this keyspace, whatever
+	// other nodes serve at the same port number.
+	Confirmed     bool `protobuf:"varint,4,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EtcdPort) Reset() {
+	*x = EtcdPort{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EtcdPort) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EtcdPort) ProtoMessage() {}
+
+func (x *EtcdPort) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EtcdPort.ProtoReflect.Descriptor instead.
+func (*EtcdPort) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *EtcdPort) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
+	}
+	return ""
+}
+
+func (x *EtcdPort) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *EtcdPort) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
+func (x *EtcdPort) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
 // NodeProblem is a reason why a running node serves slowly, or not at all.
 type NodeProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4801,7 +4888,7 @@ type NodeProblem struct {
 
 func (x *NodeProblem) Reset() {
 	*x = NodeProblem{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4813,7 +4900,7 @@ func (x *NodeProblem) String() string {
 func (*NodeProblem) ProtoMessage() {}
 
 func (x *NodeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4826,7 +4913,7 @@ func (x *NodeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeProblem.ProtoReflect.Descriptor instead.
 func (*NodeProblem) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NodeProblem) GetState() string {
@@ -4868,7 +4955,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4880,7 +4967,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4893,7 +4980,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Security) GetTls() bool {
@@ -4942,7 +5029,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4954,7 +5041,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4967,7 +5054,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -5080,7 +5167,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5092,7 +5179,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5105,7 +5192,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -5153,7 +5240,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5252,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5265,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -5198,7 +5285,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5297,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5310,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -5243,7 +5330,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5255,7 +5342,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5268,7 +5355,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -5288,7 +5375,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5300,7 +5387,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5313,7 +5400,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -5349,7 +5436,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5361,7 +5448,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5374,7 +5461,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -5431,7 +5518,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5443,7 +5530,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5456,7 +5543,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -5487,7 +5574,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5499,7 +5586,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5512,7 +5599,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -5583,7 +5670,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5595,7 +5682,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5608,7 +5695,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5737,7 +5824,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5749,7 +5836,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5762,7 +5849,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5812,7 +5899,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5824,7 +5911,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5837,7 +5924,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5865,7 +5952,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +5964,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5977,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -5923,7 +6010,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5935,7 +6022,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5948,7 +6035,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -6000,7 +6087,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6012,7 +6099,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6025,7 +6112,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -6064,7 +6151,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6076,7 +6163,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6089,7 +6176,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 type PlacementResponse struct {
@@ -6117,7 +6204,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +6216,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6142,7 +6229,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -6252,7 +6339,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6264,7 +6351,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6277,7 +6364,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6398,7 +6485,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6410,7 +6497,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6423,7 +6510,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6513,7 +6600,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +6612,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +6625,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6567,7 +6654,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6579,7 +6666,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6592,7 +6679,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6652,7 +6739,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6664,7 +6751,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6677,7 +6764,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 type RecentResponse struct {
@@ -6695,7 +6782,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6707,7 +6794,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6720,7 +6807,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6770,7 +6857,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6782,7 +6869,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6795,7 +6882,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6852,7 +6939,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6864,7 +6951,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6877,7 +6964,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -6959,7 +7046,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6971,7 +7058,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6984,7 +7071,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -7058,7 +7145,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7070,7 +7157,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7083,7 +7170,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -7139,7 +7226,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7151,7 +7238,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7164,7 +7251,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7531,7 +7618,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
-	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xb7\x05\n" +
+	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xed\x05\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -7555,7 +7642,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\tmax_level\x18\x11 \x01(\rR\bmaxLevel\x121\n" +
 	"\bsecurity\x18\x12 \x01(\v2\x15.holdfast.v1.SecurityR\bsecurity\x12*\n" +
 	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\x124\n" +
-	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\"S\n" +
+	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\x124\n" +
+	"\n" +
+	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\"p\n" +
+	"\bEtcdPort\x12\x1a\n" +
+	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
+	"\arefusal\x18\x03 \x01(\tR\arefusal\x12\x1c\n" +
+	"\tconfirmed\x18\x04 \x01(\bR\tconfirmed\"S\n" +
 	"\vNodeProblem\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n" +
@@ -7772,7 +7866,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\x91\x02\n" +
+	"\aABORTED\x10\x14*\x9f\x02\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -7785,7 +7879,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x15FEATURE_LEVEL_TOO_LOW\x10\b\x12\x13\n" +
 	"\x0fWAITED_TOO_LONG\x10\t\x12\x12\n" +
 	"\x0eALREADY_QUEUED\x10\n" +
-	"*\xab\x03\n" +
+	"\x12\f\n" +
+	"\bNO_SPACE\x10\v*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -7915,7 +8010,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 70)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 71)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -7967,36 +8062,37 @@ var (
 		(*DiskUsage)(nil),              // 47: holdfast.v1.DiskUsage
 		(*Member)(nil),                 // 48: holdfast.v1.Member
 		(*NodeStatus)(nil),             // 49: holdfast.v1.NodeStatus
-		(*NodeProblem)(nil),            // 50: holdfast.v1.NodeProblem
-		(*Security)(nil),               // 51: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 52: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 53: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 54: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 55: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 56: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 57: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 58: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 59: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 60: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 61: holdfast.v1.Hello
-		(*Run)(nil),                    // 62: holdfast.v1.Run
-		(*Founding)(nil),               // 63: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 64: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 65: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 66: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 67: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 68: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 69: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 70: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 71: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 72: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 73: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 74: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 75: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 76: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 77: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 78: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 79: holdfast.v1.AccessGrant
+		(*EtcdPort)(nil),               // 50: holdfast.v1.EtcdPort
+		(*NodeProblem)(nil),            // 51: holdfast.v1.NodeProblem
+		(*Security)(nil),               // 52: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 53: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 54: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 55: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 56: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 57: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 58: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 59: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 60: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 61: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 62: holdfast.v1.Hello
+		(*Run)(nil),                    // 63: holdfast.v1.Run
+		(*Founding)(nil),               // 64: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 65: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 66: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 67: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 68: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 69: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 70: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 71: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 72: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 73: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 74: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 75: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 76: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 77: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 78: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 79: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 80: holdfast.v1.AccessGrant
 	}
 )
 
@@ -8036,70 +8132,71 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	48, // 32: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
 	45, // 33: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
 	7,  // 34: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	51, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	52, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
 	47, // 36: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
-	50, // 37: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
-	53, // 38: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	54, // 39: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	55, // 40: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	56, // 41: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	57, // 42: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 43: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 44: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	62, // 45: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	62, // 46: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	63, // 47: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	61, // 48: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 49: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 50: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 51: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	69, // 52: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	70, // 53: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 54: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	75, // 55: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 56: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 57: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	78, // 58: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	79, // 59: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	33, // 60: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	35, // 61: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	37, // 62: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	39, // 63: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 64: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 65: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	31, // 66: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	23, // 67: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	41, // 68: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	52, // 69: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	59, // 70: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	65, // 71: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	67, // 72: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	71, // 73: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	73, // 74: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	76, // 75: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	64, // 76: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 77: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 78: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 79: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 80: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 81: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 82: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 83: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 84: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	49, // 85: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	58, // 86: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	60, // 87: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	66, // 88: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	68, // 89: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	72, // 90: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	74, // 91: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	77, // 92: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	64, // 93: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	77, // [77:94] is the sub-list for method output_type
-	60, // [60:77] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	51, // 37: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
+	50, // 38: holdfast.v1.NodeStatus.etcd_ports:type_name -> holdfast.v1.EtcdPort
+	54, // 39: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	55, // 40: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	56, // 41: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	57, // 42: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	58, // 43: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 44: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 45: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	63, // 46: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	63, // 47: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	64, // 48: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	62, // 49: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 50: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 51: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 52: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	70, // 53: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	71, // 54: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 55: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	76, // 56: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 57: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 58: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	79, // 59: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	80, // 60: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 61: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 62: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 63: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 64: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 65: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 66: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 67: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 68: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 69: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	53, // 70: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	60, // 71: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	66, // 72: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	68, // 73: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	72, // 74: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	74, // 75: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	77, // 76: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	65, // 77: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 78: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 79: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 80: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 81: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 82: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 83: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 84: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 85: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	49, // 86: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	59, // 87: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	61, // 88: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	67, // 89: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	69, // 90: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	73, // 91: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	75, // 92: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	78, // 93: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	65, // 94: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	78, // [78:95] is the sub-list for method output_type
+	61, // [61:78] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -8108,7 +8205,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		return
 	}
 	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[42].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[43].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -8121,7 +8218,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   70,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
