@@ -38,7 +38,7 @@ var rules = buildRules(map[Permissions]string{
 		TransferLeaderRequest.to_node TransferLeaderRequest.partition
 		ManageNodeRequest.node ManageNodeRequest.action ManageNodeRequest.force ManageNodeRequest.weight ManageNodeRequest.zone
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
-		UpgradeRequest.level StatusRequest.usage
+		UpgradeRequest.level StatusRequest.usage StatusRequest.keyspaces
 		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
 		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
 		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,

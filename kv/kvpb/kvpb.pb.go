@@ -1196,7 +1196,8 @@ type Request struct {
 	// snapshot is the ID of a cluster snapshot. The client chooses it at random.
 	Snapshot uint64 `protobuf:"fixed64,14,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	// snapshot_pause_ms, for SNAPSHOT_TAKE, is how long writes may pause. Nodes allow at least 200 ms
-	// and at most 2 s. Older nodes always allow 200 ms.
+	// and at most 2 s. Older nodes always allow 200 ms. In SNAPSHOT_CONFIRM, any value but 0 says
+	// that the client knows has_keyspaces, so that the node need not test that.
 	SnapshotPauseMs uint32 `protobuf:"varint,23,opt,name=snapshot_pause_ms,json=snapshotPauseMs,proto3" json:"snapshot_pause_ms,omitempty"`
 	// The next three fields are for SNAPSHOT_SCAN. scan_backward reads in descending order. Keys
 	// whose version is at most scan_since are returned without their values. snapshot_end releases
@@ -3716,7 +3717,10 @@ type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// usage asks for NodeStatus.disk and GroupStatus.key_count. The node measures them in the
 	// background, and waits at most half a second for new measurements.
-	Usage         bool `protobuf:"varint,1,opt,name=usage,proto3" json:"usage,omitempty"`
+	Usage bool `protobuf:"varint,1,opt,name=usage,proto3" json:"usage,omitempty"`
+	// keyspaces asks for GroupStatus.keyspaces, which is much cheaper than usage. Only versions whose
+	// max_level is at least 9 know it.
+	Keyspaces     bool `protobuf:"varint,2,opt,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3754,6 +3758,13 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 func (x *StatusRequest) GetUsage() bool {
 	if x != nil {
 		return x.Usage
+	}
+	return false
+}
+
+func (x *StatusRequest) GetKeyspaces() bool {
+	if x != nil {
+		return x.Keyspaces
 	}
 	return false
 }
@@ -4138,7 +4149,10 @@ type GroupStatus struct {
 	RestoreId uint64 `protobuf:"varint,28,opt,name=restore_id,json=restoreId,proto3" json:"restore_id,omitempty"`
 	// key_count is unset unless StatusRequest.usage asks for it. It is also unset for the metadata
 	// group, until the first count has finished, and in versions that do not count keys.
-	KeyCount      *KeyCount `protobuf:"bytes,29,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
+	KeyCount *KeyCount `protobuf:"bytes,29,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
+	// keyspaces is unset unless StatusRequest.keyspaces asks for it. It is also unset for the metadata
+	// group, and until the node has read them for the first time.
+	Keyspaces     *KeyspaceList `protobuf:"bytes,30,opt,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4376,6 +4390,187 @@ func (x *GroupStatus) GetKeyCount() *KeyCount {
 	return nil
 }
 
+func (x *GroupStatus) GetKeyspaces() *KeyspaceList {
+	if x != nil {
+		return x.Keyspaces
+	}
+	return nil
+}
+
+// KeyspaceList describes the keyspaces in one replica of a partition, as of an applied index.
+type KeyspaceList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	All           []*KeyspaceUsage       `protobuf:"bytes,1,rep,name=all,proto3" json:"all,omitempty"`
+	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyspaceList) Reset() {
+	*x = KeyspaceList{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyspaceList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyspaceList) ProtoMessage() {}
+
+func (x *KeyspaceList) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyspaceList.ProtoReflect.Descriptor instead.
+func (*KeyspaceList) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *KeyspaceList) GetAll() []*KeyspaceUsage {
+	if x != nil {
+		return x.All
+	}
+	return nil
+}
+
+func (x *KeyspaceList) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// KeyspaceUsage describes a keyspace of etcd's API. KeyCount does not include its keys.
+type KeyspaceUsage struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Revision int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Keys     int64                  `protobuf:"varint,3,opt,name=keys,proto3" json:"keys,omitempty"`
+	Leases   int64                  `protobuf:"varint,4,opt,name=leases,proto3" json:"leases,omitempty"`
+	// bytes is the size of the keys and values, and history_bytes that of what compaction can delete.
+	Bytes        int64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	HistoryBytes int64 `protobuf:"varint,6,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
+	// quota and retention_ms are 0 if they are not set.
+	Quota       int64 `protobuf:"varint,7,opt,name=quota,proto3" json:"quota,omitempty"`
+	RetentionMs int64 `protobuf:"varint,8,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	// full is set while the keyspace rejects growth because of its quota.
+	Full bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
+	// loading is set while it rejects all clients, because an import or a restore has not finished.
+	Loading       bool `protobuf:"varint,10,opt,name=loading,proto3" json:"loading,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyspaceUsage) Reset() {
+	*x = KeyspaceUsage{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyspaceUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyspaceUsage) ProtoMessage() {}
+
+func (x *KeyspaceUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyspaceUsage.ProtoReflect.Descriptor instead.
+func (*KeyspaceUsage) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *KeyspaceUsage) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *KeyspaceUsage) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetKeys() int64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetLeases() int64 {
+	if x != nil {
+		return x.Leases
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetHistoryBytes() int64 {
+	if x != nil {
+		return x.HistoryBytes
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetQuota() int64 {
+	if x != nil {
+		return x.Quota
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetRetentionMs() int64 {
+	if x != nil {
+		return x.RetentionMs
+	}
+	return 0
+}
+
+func (x *KeyspaceUsage) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
+}
+
+func (x *KeyspaceUsage) GetLoading() bool {
+	if x != nil {
+		return x.Loading
+	}
+	return false
+}
+
 // KeyCount describes the users' keys in one replica of a partition. It is exact for the state at
 // index, which may be older than the replica's applied index.
 type KeyCount struct {
@@ -4394,7 +4589,7 @@ type KeyCount struct {
 
 func (x *KeyCount) Reset() {
 	*x = KeyCount{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4406,7 +4601,7 @@ func (x *KeyCount) String() string {
 func (*KeyCount) ProtoMessage() {}
 
 func (x *KeyCount) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4419,7 +4614,7 @@ func (x *KeyCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyCount.ProtoReflect.Descriptor instead.
 func (*KeyCount) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyCount) GetKeys() uint64 {
@@ -4471,7 +4666,7 @@ type DiskUsage struct {
 
 func (x *DiskUsage) Reset() {
 	*x = DiskUsage{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +4678,7 @@ func (x *DiskUsage) String() string {
 func (*DiskUsage) ProtoMessage() {}
 
 func (x *DiskUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4496,7 +4691,7 @@ func (x *DiskUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskUsage.ProtoReflect.Descriptor instead.
 func (*DiskUsage) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DiskUsage) GetUsed() uint64 {
@@ -4531,7 +4726,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4543,7 +4738,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4556,7 +4751,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -4624,7 +4819,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4831,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4844,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -4816,7 +5011,7 @@ type EtcdPort struct {
 
 func (x *EtcdPort) Reset() {
 	*x = EtcdPort{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +5023,7 @@ func (x *EtcdPort) String() string {
 func (*EtcdPort) ProtoMessage() {}
 
 func (x *EtcdPort) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +5036,7 @@ func (x *EtcdPort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EtcdPort.ProtoReflect.Descriptor instead.
 func (*EtcdPort) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *EtcdPort) GetKeyspace() string {
@@ -4888,7 +5083,7 @@ type NodeProblem struct {
 
 func (x *NodeProblem) Reset() {
 	*x = NodeProblem{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4900,7 +5095,7 @@ func (x *NodeProblem) String() string {
 func (*NodeProblem) ProtoMessage() {}
 
 func (x *NodeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4913,7 +5108,7 @@ func (x *NodeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeProblem.ProtoReflect.Descriptor instead.
 func (*NodeProblem) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NodeProblem) GetState() string {
@@ -4955,7 +5150,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4967,7 +5162,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4980,7 +5175,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Security) GetTls() bool {
@@ -5029,7 +5224,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5041,7 +5236,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5054,7 +5249,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -5167,7 +5362,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5179,7 +5374,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5192,7 +5387,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -5240,7 +5435,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5252,7 +5447,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5265,7 +5460,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -5285,7 +5480,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5297,7 +5492,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5310,7 +5505,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -5330,7 +5525,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5342,7 +5537,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5355,7 +5550,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -5375,7 +5570,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5387,7 +5582,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5400,7 +5595,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -5436,7 +5631,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5448,7 +5643,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5461,7 +5656,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -5518,7 +5713,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5530,7 +5725,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5543,7 +5738,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -5574,7 +5769,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5586,7 +5781,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5599,7 +5794,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -5670,7 +5865,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5682,7 +5877,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,7 +5890,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5824,7 +6019,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5836,7 +6031,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5849,7 +6044,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5899,7 +6094,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5911,7 +6106,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5924,7 +6119,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5952,7 +6147,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5964,7 +6159,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5977,7 +6172,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -6010,7 +6205,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6022,7 +6217,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6035,7 +6230,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -6087,7 +6282,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6099,7 +6294,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6112,7 +6307,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -6151,7 +6346,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6163,7 +6358,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6176,7 +6371,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 type PlacementResponse struct {
@@ -6204,7 +6399,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6216,7 +6411,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6229,7 +6424,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -6339,7 +6534,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6351,7 +6546,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6364,7 +6559,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6485,7 +6680,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6497,7 +6692,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6510,7 +6705,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6600,7 +6795,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6807,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6625,7 +6820,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6654,7 +6849,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6666,7 +6861,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6679,7 +6874,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6739,7 +6934,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6946,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6959,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 type RecentResponse struct {
@@ -6782,7 +6977,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6794,7 +6989,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6807,7 +7002,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6857,7 +7052,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6869,7 +7064,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6882,7 +7077,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6939,7 +7134,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6951,7 +7146,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6964,7 +7159,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -7046,7 +7241,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7058,7 +7253,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7071,7 +7266,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -7145,7 +7340,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7157,7 +7352,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7170,7 +7365,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -7226,7 +7421,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7238,7 +7433,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7251,7 +7446,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7534,9 +7729,10 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aswapped\x18\x01 \x01(\bR\aswapped\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05found\x18\x03 \x01(\bR\x05found\x12!\n" +
-	"\factual_value\x18\x04 \x01(\fR\vactualValue\"%\n" +
+	"\factual_value\x18\x04 \x01(\fR\vactualValue\"C\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05usage\x18\x01 \x01(\bR\x05usage\"\x82\x02\n" +
+	"\x05usage\x18\x01 \x01(\bR\x05usage\x12\x1c\n" +
+	"\tkeyspaces\x18\x02 \x01(\bR\tkeyspaces\"\x82\x02\n" +
 	"\fPeerProgress\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -7568,7 +7764,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\xa3\a\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\"\xdc\a\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -7604,7 +7800,23 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\trestoring\x18\x1b \x01(\bR\trestoring\x12\x1d\n" +
 	"\n" +
 	"restore_id\x18\x1c \x01(\x04R\trestoreId\x122\n" +
-	"\tkey_count\x18\x1d \x01(\v2\x15.holdfast.v1.KeyCountR\bkeyCount\"}\n" +
+	"\tkey_count\x18\x1d \x01(\v2\x15.holdfast.v1.KeyCountR\bkeyCount\x127\n" +
+	"\tkeyspaces\x18\x1e \x01(\v2\x19.holdfast.v1.KeyspaceListR\tkeyspaces\"R\n" +
+	"\fKeyspaceList\x12,\n" +
+	"\x03all\x18\x01 \x03(\v2\x1a.holdfast.v1.KeyspaceUsageR\x03all\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\x8d\x02\n" +
+	"\rKeyspaceUsage\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x12\n" +
+	"\x04keys\x18\x03 \x01(\x03R\x04keys\x12\x16\n" +
+	"\x06leases\x18\x04 \x01(\x03R\x06leases\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\x12#\n" +
+	"\rhistory_bytes\x18\x06 \x01(\x03R\fhistoryBytes\x12\x14\n" +
+	"\x05quota\x18\a \x01(\x03R\x05quota\x12!\n" +
+	"\fretention_ms\x18\b \x01(\x03R\vretentionMs\x12\x12\n" +
+	"\x04full\x18\t \x01(\bR\x04full\x12\x18\n" +
+	"\aloading\x18\n" +
+	" \x01(\bR\aloading\"}\n" +
 	"\bKeyCount\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1a\n" +
 	"\bexpiring\x18\x02 \x01(\x04R\bexpiring\x12\x14\n" +
@@ -8010,7 +8222,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 71)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 73)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -8058,41 +8270,43 @@ var (
 		(*GroupMember)(nil),            // 43: holdfast.v1.GroupMember
 		(*SnapshotProgress)(nil),       // 44: holdfast.v1.SnapshotProgress
 		(*GroupStatus)(nil),            // 45: holdfast.v1.GroupStatus
-		(*KeyCount)(nil),               // 46: holdfast.v1.KeyCount
-		(*DiskUsage)(nil),              // 47: holdfast.v1.DiskUsage
-		(*Member)(nil),                 // 48: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 49: holdfast.v1.NodeStatus
-		(*EtcdPort)(nil),               // 50: holdfast.v1.EtcdPort
-		(*NodeProblem)(nil),            // 51: holdfast.v1.NodeProblem
-		(*Security)(nil),               // 52: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 53: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 54: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 55: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 56: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 57: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 58: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 59: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 60: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 61: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 62: holdfast.v1.Hello
-		(*Run)(nil),                    // 63: holdfast.v1.Run
-		(*Founding)(nil),               // 64: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 65: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 66: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 67: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 68: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 69: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 70: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 71: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 72: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 73: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 74: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 75: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 76: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 77: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 78: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 79: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 80: holdfast.v1.AccessGrant
+		(*KeyspaceList)(nil),           // 46: holdfast.v1.KeyspaceList
+		(*KeyspaceUsage)(nil),          // 47: holdfast.v1.KeyspaceUsage
+		(*KeyCount)(nil),               // 48: holdfast.v1.KeyCount
+		(*DiskUsage)(nil),              // 49: holdfast.v1.DiskUsage
+		(*Member)(nil),                 // 50: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 51: holdfast.v1.NodeStatus
+		(*EtcdPort)(nil),               // 52: holdfast.v1.EtcdPort
+		(*NodeProblem)(nil),            // 53: holdfast.v1.NodeProblem
+		(*Security)(nil),               // 54: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 55: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 56: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 57: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 58: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 59: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 60: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 61: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 62: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 63: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 64: holdfast.v1.Hello
+		(*Run)(nil),                    // 65: holdfast.v1.Run
+		(*Founding)(nil),               // 66: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 67: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 68: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 69: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 70: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 71: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 72: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 73: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 74: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 75: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 76: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 77: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 78: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 79: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 80: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 81: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 82: holdfast.v1.AccessGrant
 	}
 )
 
@@ -8128,75 +8342,77 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	43, // 28: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
 	44, // 29: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
 	7,  // 30: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	46, // 31: holdfast.v1.GroupStatus.key_count:type_name -> holdfast.v1.KeyCount
-	48, // 32: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	45, // 33: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 34: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	52, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	47, // 36: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
-	51, // 37: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
-	50, // 38: holdfast.v1.NodeStatus.etcd_ports:type_name -> holdfast.v1.EtcdPort
-	54, // 39: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	55, // 40: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	56, // 41: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	57, // 42: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	58, // 43: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 44: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 45: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	63, // 46: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	63, // 47: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	64, // 48: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	62, // 49: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 50: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 51: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 52: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	70, // 53: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	71, // 54: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 55: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	76, // 56: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 57: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 58: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	79, // 59: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	80, // 60: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	33, // 61: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	35, // 62: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	37, // 63: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	39, // 64: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 65: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 66: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	31, // 67: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	23, // 68: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	41, // 69: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	53, // 70: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	60, // 71: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	66, // 72: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	68, // 73: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	72, // 74: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	74, // 75: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	77, // 76: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	65, // 77: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 78: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 79: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 80: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 81: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 82: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 83: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 84: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 85: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	49, // 86: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	59, // 87: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	61, // 88: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	67, // 89: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	69, // 90: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	73, // 91: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	75, // 92: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	78, // 93: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	65, // 94: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	78, // [78:95] is the sub-list for method output_type
-	61, // [61:78] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	48, // 31: holdfast.v1.GroupStatus.key_count:type_name -> holdfast.v1.KeyCount
+	46, // 32: holdfast.v1.GroupStatus.keyspaces:type_name -> holdfast.v1.KeyspaceList
+	47, // 33: holdfast.v1.KeyspaceList.all:type_name -> holdfast.v1.KeyspaceUsage
+	50, // 34: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	45, // 35: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 36: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	54, // 37: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	49, // 38: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
+	53, // 39: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
+	52, // 40: holdfast.v1.NodeStatus.etcd_ports:type_name -> holdfast.v1.EtcdPort
+	56, // 41: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	57, // 42: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	58, // 43: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	59, // 44: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	60, // 45: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 46: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 47: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	65, // 48: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	65, // 49: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	66, // 50: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	64, // 51: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 52: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 53: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 54: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	72, // 55: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	73, // 56: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 57: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	78, // 58: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 59: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 60: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	81, // 61: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	82, // 62: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 63: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 64: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 65: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 66: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 67: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 68: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 69: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 70: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 71: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	55, // 72: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	62, // 73: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	68, // 74: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	70, // 75: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	74, // 76: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	76, // 77: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	79, // 78: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	67, // 79: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 80: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 81: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 82: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 83: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 84: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 85: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 86: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 87: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	51, // 88: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	61, // 89: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	63, // 90: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	69, // 91: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	71, // 92: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	75, // 93: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	77, // 94: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	80, // 95: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	67, // 96: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	80, // [80:97] is the sub-list for method output_type
+	63, // [63:80] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -8205,7 +8421,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		return
 	}
 	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[43].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[45].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -8218,7 +8434,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   71,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
