@@ -39,6 +39,9 @@ var (
 	Leases       = Method{"Lease/LeaseLeases", "lease/leases"}
 	MemberList   = Method{"Cluster/MemberList", "cluster/member/list"}
 	Status       = Method{"Maintenance/Status", "maintenance/status"}
+	Alarm        = Method{"Maintenance/Alarm", "maintenance/alarm"}
+	Defragment   = Method{"Maintenance/Defragment", "maintenance/defragment"}
+	AuthStatus   = Method{"Auth/AuthStatus", "auth/status"}
 	Authenticate = Method{"Auth/Authenticate", "auth/authenticate"}
 )
 
@@ -48,6 +51,8 @@ type Client struct {
 	// JSON selects the gateway. Token is sent with each call unless it is empty.
 	JSON  bool
 	Token string
+	// RequireLeader asks the node to end a stream when it has no leader.
+	RequireLeader bool
 
 	address string
 	conn    *grpc.ClientConn
@@ -88,6 +93,9 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 	if c.Token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", c.Token)
 	}
+	if c.RequireLeader {
+		ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
+	}
 	s, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/etcdserverpb."+m.Name)
 	if err != nil {
 		return nil, err
@@ -98,6 +106,21 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 		}
 	}
 	return func(resp proto.Message) error { return s.RecvMsg(resp) }, s.CloseSend()
+}
+
+// Get returns the HTTP status and the body of a page, such as /health.
+func (c Client) Get(ctx context.Context, path string) (code int, body string, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.address+path, nil)
+	if err != nil {
+		return 0, "", err
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
 }
 
 // jsonError is the body of a failed call, or the last message of a stream.
@@ -116,6 +139,9 @@ func (c Client) post(ctx context.Context, m Method, requests []proto.Message) (f
 		return nil, err
 	}
 	req.Header.Set("Authorization", c.Token)
+	if c.RequireLeader {
+		req.Header.Set("Grpc-Metadata-Hasleader", "true")
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
