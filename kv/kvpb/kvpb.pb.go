@@ -166,6 +166,8 @@ const (
 	Reason_ALREADY_QUEUED Reason = 10
 	// NO_SPACE rejects a write that would add data while the disks of its partition are nearly full.
 	Reason_NO_SPACE Reason = 11
+	// MALFORMED_MESSAGE means that the bytes of a request cannot be decoded.
+	Reason_MALFORMED_MESSAGE Reason = 12
 )
 
 // Enum value maps for Reason.
@@ -183,6 +185,7 @@ var (
 		9:  "WAITED_TOO_LONG",
 		10: "ALREADY_QUEUED",
 		11: "NO_SPACE",
+		12: "MALFORMED_MESSAGE",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -197,6 +200,7 @@ var (
 		"WAITED_TOO_LONG":        9,
 		"ALREADY_QUEUED":         10,
 		"NO_SPACE":               11,
+		"MALFORMED_MESSAGE":      12,
 	}
 )
 
@@ -8078,7 +8082,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\x9f\x02\n" +
+	"\aABORTED\x10\x14*\xb6\x02\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -8092,7 +8096,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x0fWAITED_TOO_LONG\x10\t\x12\x12\n" +
 	"\x0eALREADY_QUEUED\x10\n" +
 	"\x12\f\n" +
-	"\bNO_SPACE\x10\v*\xab\x03\n" +
+	"\bNO_SPACE\x10\v\x12\x15\n" +
+	"\x11MALFORMED_MESSAGE\x10\f*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
