@@ -41,6 +41,9 @@ type Admission struct {
 	Timeout time.Duration
 	// Metrics may be nil.
 	Metrics *Metrics
+	// Drains is set for a FrontEnd whose calls are executed until its Drain returns. Those that
+	// cross its request to go elsewhere then do not fail.
+	Drains bool
 }
 
 // Conn is the connection that carries a request.

@@ -10,8 +10,9 @@
 //     or is cut off. It also keeps leases and locks for clients that have no library for that.
 //
 // A front end whose calls have one request and one response passes each to a method of Service, or
-// to Service.Execute if there is none for it. A front end that pipelines, such as Redis, uses the
-// parts directly, and registers with Service.Attach.
+// to Service.Execute if there is none for it. A long call gets its lifetime and its memory from
+// Service.OpenStream. A front end that pipelines, such as Redis, uses the parts directly. One with
+// connections of its own registers with Service.Attach.
 //
 // # Leases and locks
 //
@@ -32,7 +33,8 @@
 //	         gives the place up if it does not return the lock, and keeps trying for as long as the
 //	         node runs. No call gives up a place for which another call has returned the lock.
 //	PLAIN-5  Every call but a watch has a time limit. A stopping node ends watches and waiting calls
-//	         at once, and a node that is cut off soon ends all calls.
+//	         at once, and a node that is cut off soon ends all calls, except streams that are
+//	         meant to survive that.
 //	PLAIN-6  From feature level 8 on, a call reports that a lease has ended only after all keys of
 //	         the lease have been deleted.
 package service

@@ -48,7 +48,7 @@ type Execution struct {
 // Execute authorizes, admits, runs and counts a call. The context of run ends shortly before the
 // client's deadline, when the node stops, and when it is cut off (PLAIN-5).
 func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(context.Context, *Execution) error) error {
-	if !s.enter() {
+	if !s.enterFrom(from.Admission) {
 		return from.Admission.Reject(call.Kind, ErrStopping)
 	}
 	defer s.running.Done()
@@ -112,8 +112,7 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 // callContext returns the context of a call. It ends with the cause ErrStopping when end does, and
 // with ErrCutOff if the node is cut off. The caller must call release.
 func (s *Service) callContext(ctx context.Context, from Origin, end context.Context) (_ context.Context, cancel context.CancelCauseFunc, release func()) {
-	ctx, cancel = context.WithCancelCause(ctx)
-	unregister := context.AfterFunc(end, func() { cancel(ErrStopping) })
+	ctx, cancel, unregister := untilStopping(ctx, end)
 	returned := from.Returned != nil && s.CutOff()
 	forget := s.WhenCutOff(cutOffGrace, func() {
 		if returned {
@@ -122,8 +121,17 @@ func (s *Service) callContext(ctx context.Context, from Origin, end context.Cont
 		cancel(ErrCutOff)
 	})
 	return ctx, cancel, func() {
-		unregister()
 		forget()
+		unregister()
+	}
+}
+
+// untilStopping is callContext for a call that survives while the node is cut off.
+func untilStopping(ctx, end context.Context) (_ context.Context, cancel context.CancelCauseFunc, release func()) {
+	ctx, cancel = context.WithCancelCause(ctx)
+	unregister := context.AfterFunc(end, func() { cancel(ErrStopping) })
+	return ctx, cancel, func() {
+		unregister()
 		cancel(nil)
 	}
 }

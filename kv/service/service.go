@@ -29,7 +29,7 @@ type Config struct {
 	Guard *auth.Guard
 }
 
-// FrontEnd is a front end whose commands do not pass through Service.Execute.
+// FrontEnd is a front end with connections of its own.
 type FrontEnd interface {
 	// Drain closes each connection once its commands have a response, and waits for that.
 	Drain()
@@ -61,6 +61,8 @@ type Service struct {
 	mu        sync.RWMutex
 	running   sync.WaitGroup
 	frontEnds []FrontEnd
+	// drained is set when the front ends have had their time to finish.
+	drained bool
 }
 
 // New returns a service, which connects to the cluster with its first call. Stop or Close releases
@@ -94,6 +96,10 @@ func (s *Service) Attach(f FrontEnd) {
 
 // Stopping reports whether Stop or Close has been called. New calls then fail with ErrStopping.
 func (s *Service) Stopping() bool { return s.stopping.Err() != nil }
+
+// Lifetime returns a context that ends when the service begins to stop, and one that ends when the
+// time for calls to finish is over.
+func (s *Service) Lifetime() (stopping, closed context.Context) { return s.stopping, s.closed }
 
 // Stop rejects new calls, ends those that wait, and gives the others a short time to finish
 // (PLAIN-5). Call it while the node still serves requests.
@@ -132,6 +138,9 @@ func (s *Service) beginStopping() []FrontEnd {
 
 // release waits for the running calls, and closes the clients.
 func (s *Service) release() {
+	s.mu.Lock()
+	s.drained = true
+	s.mu.Unlock()
 	s.running.Wait()
 	s.late.stop()
 	s.data.close()
@@ -139,10 +148,13 @@ func (s *Service) release() {
 }
 
 // enter counts a call as running, unless the service is stopping.
-func (s *Service) enter() bool {
+func (s *Service) enter() bool { return s.enterFrom(&Admission{}) }
+
+// enterFrom is enter for a call of a front end.
+func (s *Service) enterFrom(front *Admission) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.Stopping() {
+	if s.drained || s.Stopping() && !front.Drains {
 		return false
 	}
 	s.running.Add(1)

@@ -8,8 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// watchAllowance is what a watch may hold even if the node is full, so that watches that keep up do
-// not end because of others.
+// watchAllowance is StreamOptions.Allowance.
 const watchAllowance = 16 << 10
 
 var (
@@ -28,15 +27,14 @@ func (s *Service) Watch(ctx context.Context, from Origin, spec client.WatchSpec,
 	if err != nil {
 		return Classify(err, nil)
 	}
-	// A watch does not count as running, because send blocks for as long as the client does not read.
-	watching, _, release := s.callContext(ctx, from, s.stopping)
-	defer release()
+	watching, stream := s.OpenStream(ctx, from, StreamOptions{Allowance: watchAllowance})
+	defer stream.Close()
 	// A node may be unable to reach one leader without being cut off, and another node may do better.
 	spec.Patience = from.Admission.Timeout
 	// Each page of a state is sent at once. Pages that waited for the rest could fill the node's
 	// memory for clients, and the node would then reject the reads of the rest forever.
 	spec.StateBytes = 1
-	memory := &watchMemory{Account{Budget: from.Admission.Budget, Allowance: watchAllowance}}
+	memory := &watchMemory{&stream.Account}
 	for changes, err := range c.WatchWithin(watching, spec, memory) {
 		switch {
 		case err == nil:
@@ -62,7 +60,7 @@ func (s *Service) Watch(ctx context.Context, from Origin, spec client.WatchSpec,
 }
 
 // watchMemory counts the events that wait for the client of a watch, like unsent responses.
-type watchMemory struct{ Account }
+type watchMemory struct{ *Account }
 
 // Reserve implements client.WatchBudget. Only the memory that is already held counts against the
 // limit, so that events of any size can pass.
