@@ -28,6 +28,8 @@ func (o *op) fillKeyspace(m *message) *kvpb.Request {
 		if o.seq != 0 {
 			r.Session, r.Seq, r.Acked, r.Ticket = o.session, o.seq, o.group.sess.acked, o.group.sess.ticket
 		}
+	case o.spec.Limit < 0:
+		r.Ops = nil
 	case wait > 0:
 		r.Kind, r.WatchWaitMs = kvpb.RequestKind_KEYSPACE_WAIT, uint32(wait/time.Millisecond)
 	}

@@ -74,6 +74,7 @@ const (
 	// KeyspaceWrite and KeyspaceRead are how nodes serve etcd's API, and are not meant for
 	// applications. Key is the name of a keyspace, Value an encoded Command or Query of package
 	// etcdpb, and Result.Value the encoded Reply. A query for changes waits up to TTL for the first.
+	// With a negative Limit, a read lists all keyspaces in the partition of Key instead.
 	KeyspaceWrite
 	KeyspaceRead
 )
