@@ -19,17 +19,19 @@ import (
 
 var errNoTLS = etcdError(codes.FailedPrecondition, "this node requires TLS: use an https:// endpoint, and the cluster's ca.crt")
 
-// begin authenticates the client of a call. A public call only requires TLS.
-func (s *Server) begin(ctx context.Context, public bool) (*call, error) {
-	client, caller := s.port.Client(ctx), service.Trusted()
+// begin authenticates the client of a call, and checks that its address is served. A public call only
+// requires TLS.
+func (sp *space) begin(ctx context.Context, m *method) (*call, error) {
+	client := sp.port.Client(ctx)
+	caller := service.Trusted()
 	switch credentials := client.Credentials; {
 	case client.Trusted:
 	case credentials.Plaintext:
 		return nil, errNoTLS
-	case !public:
+	case !m.public:
 		credentials.Token, credentials.HasToken = tokenOf(ctx)
 		var denied *service.Error
-		caller, denied = s.cfg.Service.Authenticate(credentials, client.Address)
+		caller, denied = sp.cfg.Service.Authenticate(credentials, client.Address)
 		switch {
 		case denied == nil:
 		case denied.Code != service.Unauthenticated || credentials.HasToken:
@@ -40,11 +42,21 @@ func (s *Server) begin(ctx context.Context, public bool) (*call, error) {
 			return nil, etcdError(codes.Unauthenticated, "%s", denied.Message)
 		}
 	}
-	from, ok := s.port.Origin(ctx, caller, public && !client.Trusted)
+	from, ok := sp.port.Origin(ctx, caller, m.public && !client.Trusted)
 	if !ok {
 		return nil, errOverloaded
 	}
-	return &call{space: s.spaces[client.Listener], from: from}, nil
+	c := &call{space: sp, from: from}
+	at := sp.listeners[client.Listener]
+	if !m.early {
+		if err := c.awaitVerdict(ctx, at); err != nil {
+			return nil, err
+		}
+	}
+	if refusal := at.refusal.Load(); refusal != nil {
+		return nil, etcdError(codes.Unavailable, "%s", *refusal)
+	}
+	return c, nil
 }
 
 // tokenOf returns the token of a call, which etcd accepts under two names.

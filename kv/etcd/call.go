@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -63,21 +64,29 @@ func exchange(ctx context.Context, c *client.Client, op client.Op) (reply, error
 	return r, err
 }
 
-// send executes one of the node's own requests, which pass no admission. wait is how long a query
-// may wait for changes.
-func (sp *space) send(ctx context.Context, request proto.Message, wait time.Duration) (reply, error) {
-	c, err := sp.cfg.Service.Client()
+// do executes one of the node's own operations, which pass no admission.
+func (s *Server) do(ctx context.Context, op client.Op) (reply, error) {
+	c, err := s.cfg.Service.Client()
 	if err != nil {
 		return reply{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return exchange(ctx, c, op)
+}
+
+// send is do for a request to the keyspace. wait is how long a query may wait for changes.
+func (sp *space) send(ctx context.Context, request proto.Message, wait time.Duration) (reply, error) {
 	op, err := operation(sp.name, request)
 	if err != nil {
 		return reply{}, err
 	}
 	op.TTL = wait
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	return exchange(ctx, c, op)
+	r, err := sp.do(ctx, op)
+	if err == nil {
+		sp.known.note(r)
+	}
+	return r, err
 }
 
 // write executes a command, whose reply goes to the client.
@@ -85,7 +94,11 @@ func (c *call) write(ctx context.Context, command *etcdpb.Command, check permiss
 	command.DropUnknown()
 	how := service.Call{Permissions: check, Coordinates: len(command.Renew) > 0}
 	how.Kind = kvpb.RequestKind_KEYSPACE_WRITE
-	return c.execute(ctx, how, command, true)
+	r, err := c.execute(ctx, how, command, true)
+	if errors.Is(err, errNoLeader) || errors.Is(err, errTimeout) {
+		c.metrics.failedWrites.Inc()
+	}
+	return r, err
 }
 
 // read executes a query, whose reply goes to the client.
@@ -120,6 +133,7 @@ func (c *call) execute(ctx context.Context, how service.Call, request proto.Mess
 	if err != nil {
 		return reply{}, statusOf(err)
 	}
+	c.known.note(r)
 	return r, failureError(r.Failure)
 }
 
@@ -127,25 +141,6 @@ func (c *call) execute(ctx context.Context, how service.Call, request proto.Mess
 const allowance = 64 << 10
 
 // newAccount returns an account for the memory that a call holds. The caller must empty it.
-func (c *call) newAccount() *service.Account {
-	return &service.Account{Budget: c.from.Admission.Budget, Allowance: allowance}
-}
-
-// resize sets the memory of an account, and reports whether there is room for it.
-func resize(a *service.Account, bytes int) bool {
-	more := int64(bytes) - a.Bytes()
-	if more <= 0 {
-		a.Add(more)
-	}
-	return more <= 0 || a.TryAdd(more, a.Budget.Limit)
-}
-
-// queue counts a response that is about to be sent until its client has read it, and reports
-// whether there is room for it.
-func (c *call) queue(size int) bool {
-	if size > allowance && c.from.Admission.LacksMemoryFor(kvpb.RequestKind_KEYSPACE_READ, size) {
-		return false
-	}
-	c.from.Conn.AddUnsent(size)
-	return true
+func (sp *space) newAccount() *service.Account {
+	return &service.Account{Budget: sp.port.Admission.Budget, Allowance: allowance}
 }

@@ -12,7 +12,10 @@
 //	        loses the permission.
 //	GATE-2  The error "no leader" means that nothing was applied. A write whose outcome is unknown
 //	        ends with "request timed out".
-//	GATE-3  A stream ends with UNAVAILABLE when its node stops, is cut off, or cannot reach the
-//	        leader, so that its client continues on another node.
+//	GATE-3  A stream ends with UNAVAILABLE when its node stops. If its node is cut off or cannot
+//	        reach the leader, it ends only if it requires a leader, or a renewal has timed out.
 //	GATE-4  Both protocols reach the same handlers, through the table in methods.go.
+//	GATE-5  Unless an operator confirms it, an address serves no other keyspace than before, and a
+//	        new address serves no other keyspace than the other nodes do at its port number.
+//	GATE-6  Each keyspace has a share of the connections and the memory that no other can take.
 package etcd

@@ -27,6 +27,7 @@ var (
 	errOverloaded  = etcdError(codes.ResourceExhausted, "too many requests")
 	errTooLarge    = etcdError(codes.InvalidArgument, "request is too large")
 	errCompacted   = etcdError(codes.OutOfRange, "mvcc: required revision has been compacted")
+	errNoSpace     = etcdError(codes.ResourceExhausted, "mvcc: database space exceeded")
 	errDenied      = etcdError(codes.PermissionDenied, "permission denied")
 	errNoUser      = etcdError(codes.InvalidArgument, "user name is empty")
 	errBadToken    = etcdError(codes.Unauthenticated, "invalid auth token")
@@ -51,11 +52,12 @@ var failures = func() map[etcdpb.Failure]error {
 		etcdpb.Failure_LEASE_EXISTS:        etcdError(codes.FailedPrecondition, "lease already exists"),
 		etcdpb.Failure_LEASE_TTL_TOO_LARGE: etcdError(codes.OutOfRange, "too large lease TTL"),
 		etcdpb.Failure_REQUEST_TOO_LARGE:   errTooLarge,
+		etcdpb.Failure_QUOTA_EXCEEDED:      errNoSpace,
 
 		// etcd has no such limits.
 		etcdpb.Failure_KEY_TOO_LONG: etcdError(codes.InvalidArgument, "key is too long: the limit is %d bytes", keyspace.MaxKey),
 		etcdpb.Failure_TOO_MANY_KEYS: etcdError(codes.InvalidArgument,
-			"a request may delete %d keys and examine %d: split the range, or use `holdfast keyspace drop`", limits.Deleted, limits.Examined),
+			"a request may delete %d keys and examine %d: split the range, or compact the history if many of its keys were deleted", limits.Deleted, limits.Examined),
 		etcdpb.Failure_RESULT_TOO_LARGE: etcdError(codes.InvalidArgument,
 			"a transaction or a deletion may read %d MiB: split the range, or read it outside the transaction", limits.Result>>20),
 		etcdpb.Failure_LEASE_FULL: etcdError(codes.FailedPrecondition,
@@ -81,6 +83,8 @@ func statusOf(err error) error {
 	switch {
 	case errors.Is(err, service.ErrStopping):
 		return errStopped
+	case failure.Reason == kvpb.Reason_NO_SPACE:
+		return errNoSpace
 	case failure.Reason == kvpb.Reason_FEATURE_LEVEL_TOO_LOW, failure.Reason == kvpb.Reason_UNSUPPORTED_REQUEST:
 		return etcdError(codes.FailedPrecondition, "etcd's API needs feature level %d: upgrade all nodes, and run `holdfast cluster upgrade`", feature.LevelKeyspaces)
 	}
@@ -105,7 +109,7 @@ func intakeStatus(rejection *kvpb.Response) error {
 	switch {
 	case rejection.Code != kvpb.Code_INVALID:
 		return errOverloaded
-	case strings.HasPrefix(rejection.Message, "cannot decode"):
+	case rejection.Reason == kvpb.Reason_MALFORMED_MESSAGE:
 		return etcdError(codes.InvalidArgument, "%s", rejection.Message)
 	}
 	return errTooLarge

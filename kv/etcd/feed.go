@@ -30,9 +30,10 @@ type feed struct {
 	fail    context.CancelCauseFunc
 }
 
-func (f *feed) init(stopping context.Context, limits stream.Limits) {
-	f.hub, f.watched = stream.NewHub(limits), make(chan struct{}, 1)
-	f.healthy, f.fail = context.WithCancelCause(stopping)
+func (f *feed) init(limits stream.Limits) {
+	f.hub = stream.NewHub(limits)
+	f.watched = make(chan struct{}, 1)
+	f.healthy, f.fail = context.WithCancelCause(context.Background())
 }
 
 // locked calls do while it may use the hub and its streams.
@@ -42,8 +43,8 @@ func (f *feed) locked(do func()) {
 	do()
 }
 
-// follow executes the queries of the hub until the server stops. If one fails, it ends all watch
-// streams, whose clients may have more luck on another node (GATE-3).
+// follow executes the queries of the hub until the server stops. If one fails, it ends the watch
+// streams that require a leader, whose clients may have more luck on another node (GATE-3).
 func (sp *space) follow() {
 	f := &sp.feed
 	for sp.stopping.Err() == nil {
@@ -57,6 +58,9 @@ func (sp *space) follow() {
 			continue
 		}
 		r, err := sp.send(sp.stopping, query, changesWait)
+		if sp.stopping.Err() != nil {
+			return // The streams end with "server stopped", after which their clients resume.
+		}
 		if err != nil {
 			err = statusOf(err)
 		} else if r.Failure != etcdpb.Failure_COMPACTED {
@@ -68,7 +72,7 @@ func (sp *space) follow() {
 		}
 		f.locked(func() {
 			f.fail(err)
-			f.healthy, f.fail = context.WithCancelCause(sp.stopping)
+			f.healthy, f.fail = context.WithCancelCause(context.Background())
 		})
 		sleep.For(sp.stopping, feedPause)
 	}

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,12 +36,12 @@ var (
 )
 
 // gateway returns the handler for HTTP.
-func (s *Server) gateway() http.Handler {
+func (sp *space) gateway() http.Handler {
 	mux := http.NewServeMux()
 	for _, m := range allMethods() {
 		for path := range strings.FieldsSeq(m.paths) {
 			for _, prefix := range []string{"/v3/", "/v3beta/"} {
-				mux.HandleFunc(prefix+path, func(w http.ResponseWriter, r *http.Request) { s.serveJSON(&m, w, r) })
+				mux.HandleFunc(prefix+path, func(w http.ResponseWriter, r *http.Request) { sp.serveJSON(&m, w, r) })
 			}
 		}
 	}
@@ -48,39 +49,24 @@ func (s *Server) gateway() http.Handler {
 		writeJSON(w, http.StatusOK, fmt.Appendf(nil, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, version))
 	})
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
-	mux.HandleFunc("GET /readyz", s.serveHealth)
-	mux.HandleFunc("GET /health", s.serveHealth)
+	mux.HandleFunc("GET /readyz", sp.serveReady)
+	mux.HandleFunc("GET /health", sp.serveHealth)
+	mux.HandleFunc("GET /metrics", sp.serveMetrics)
 	return mux
 }
 
-// serveHealth reports whether a linearizable read succeeds, and the node is not stalled.
-func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
-	c, err := s.begin(r.Context(), true)
-	if stall := s.cfg.Service.Stall(); stall != "" {
-		err = status.Error(codes.Unavailable, stall)
-	}
-	if err == nil {
-		_, err = c.acknowledge(r.Context(), nil)
-	}
-	switch reason := status.Convert(err).Message(); {
-	case r.URL.Path == "/health" && err == nil:
-		writeJSON(w, http.StatusOK, []byte(`{"health":"true","reason":""}`))
-	case r.URL.Path == "/health":
-		writeJSON(w, http.StatusServiceUnavailable, fmt.Appendf(nil, `{"health":"false","reason":%s}`, quote(reason)))
-	case err == nil:
-		_, _ = io.WriteString(w, "ok\n")
-	default:
-		http.Error(w, reason, http.StatusServiceUnavailable)
-	}
-}
-
-func (s *Server) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
-	x := newJSONExchange(s, w, r)
-	defer x.close()
-	ctx := metadata.NewIncomingContext(r.Context(), metadata.MD{
+// contextOf returns the context of a request, with its headers as the metadata of gRPC.
+func contextOf(r *http.Request) context.Context {
+	return metadata.NewIncomingContext(r.Context(), metadata.MD{
 		"token": r.Header.Values("Grpc-Metadata-Token"), "authorization": r.Header.Values("Authorization"),
 		"hasleader": r.Header.Values("Grpc-Metadata-Hasleader"),
 	})
+}
+
+func (sp *space) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
+	x := newJSONExchange(sp, w, r)
+	defer x.close()
+	ctx := contextOf(r)
 	var err error
 	switch {
 	case r.Header.Get("Origin") != "":
@@ -95,7 +81,7 @@ func (s *Server) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 	default:
 		// An error means that the connection is closed, which the next read or write reports.
 		_, _ = x.control.EnableFullDuplex(), x.control.SetReadDeadline(time.Time{})
-		if err = s.serveStream(ctx, m, x); err == nil {
+		if err = sp.serveStream(ctx, m, x); err == nil {
 			x.beginStream()
 		}
 	}
@@ -107,7 +93,7 @@ func (s *Server) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 // jsonExchange is an HTTP request and its response. As a stream, the body of each is a sequence of
 // JSON messages.
 type jsonExchange struct {
-	server  *Server
+	space   *space
 	w       http.ResponseWriter
 	control *http.ResponseController
 	// responded is set once the status line has been written.
@@ -124,11 +110,8 @@ type jsonExchange struct {
 	complete, closed atomic.Bool
 }
 
-func newJSONExchange(s *Server, w http.ResponseWriter, r *http.Request) *jsonExchange {
-	x := &jsonExchange{
-		server: s, w: w, control: http.NewResponseController(w), body: r.Body,
-		held: &service.Account{Budget: s.port.Admission.Budget, Allowance: allowance},
-	}
+func newJSONExchange(sp *space, w http.ResponseWriter, r *http.Request) *jsonExchange {
+	x := &jsonExchange{space: sp, w: w, control: http.NewResponseController(w), body: r.Body, held: sp.newAccount()}
 	x.decoder = json.NewDecoder(x)
 	return x
 }
@@ -144,7 +127,7 @@ func (x *jsonExchange) close() {
 		x.reading.Lock()
 	}
 	defer x.reading.Unlock()
-	resize(x.held, 0)
+	x.held.Resize(0)
 }
 
 // Read implements io.Reader for the decoder. It bounds the size of a message.
@@ -154,7 +137,7 @@ func (x *jsonExchange) Read(b []byte) (int, error) {
 	switch {
 	case x.size > maxJSON:
 		return 0, errTooLarge
-	case !resize(x.held, max(jsonExpansion*x.size, int(x.held.Bytes()))): // the decoder keeps its buffer
+	case !x.held.Resize(max(jsonExpansion*x.size, int(x.held.Bytes()))): // the decoder keeps its buffer
 		return 0, errOverloaded
 	case err == io.EOF:
 		x.complete.Store(true)
@@ -176,8 +159,8 @@ func (x *jsonExchange) RecvMsg(m any) error {
 		return err
 	}
 	if len(text) > allowance { // many empty elements take far more memory than their text
-		x.server.decoding.Lock()
-		defer x.server.decoding.Unlock()
+		x.space.decoding.Lock()
+		defer x.space.decoding.Unlock()
 	}
 	if err == nil {
 		err = jsonIn.Unmarshal(text, m.(proto.Message))
@@ -190,7 +173,7 @@ func (x *jsonExchange) RecvMsg(m any) error {
 
 // serveUnary serves a call with one request, which may be empty, and one response.
 func (x *jsonExchange) serveUnary(ctx context.Context, m *method) error {
-	resp, err := x.server.serveUnary(ctx, m, func(req any) error {
+	resp, err := x.space.serveUnary(ctx, m, func(req any) error {
 		if err := x.RecvMsg(req); !errors.Is(err, io.EOF) {
 			return err
 		}
@@ -259,12 +242,12 @@ func (x *jsonExchange) fail(err error, stream bool) {
 		_, _ = x.w.Write(text) // the client may be gone
 		return
 	}
-	code, known := httpStatus[st.Code()]
-	if !known {
-		code = http.StatusInternalServerError
-	}
 	x.closeIfUnread()
-	writeJSON(x.w, code, text)
+	writeJSON(x.w, httpStatusOf(err), text)
+}
+
+func httpStatusOf(err error) int {
+	return cmp.Or(httpStatus[status.Code(err)], http.StatusInternalServerError)
 }
 
 // httpStatus has the status that etcd's gateway uses for each code.

@@ -59,9 +59,9 @@ func (c *call) compact(ctx context.Context, req *etcdpb.CompactionRequest) (*etc
 func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPage func(*keyspace.Cursor) error) (*etcdpb.RangeResponse, error) {
 	check := func(p *auth.Permit) error { return c.checkKeys(p, req.Key, req.RangeEnd, auth.Read) }
 	cursor, held := keyspace.NewCursor(req), c.newAccount()
-	defer resize(held, 0)
+	defer held.Resize(0)
 	for {
-		r, err := c.readPart(ctx, &etcdpb.Query{Page: cursor.Page()}, check)
+		r, err := c.readPart(ctx, &etcdpb.Query{Page: cursor.Page(), PageSize: c.cfg.Limits.Page}, check)
 		if errors.Is(err, errCompacted) && cursor.Restart() {
 			continue
 		}
@@ -72,7 +72,7 @@ func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPag
 		if cursor.Done() {
 			break
 		}
-		if !resize(held, cursor.Bytes()) {
+		if !held.Resize(cursor.Bytes()) {
 			return nil, errOverloaded
 		}
 		if err := afterPage(cursor); err != nil {
@@ -81,13 +81,13 @@ func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPag
 	}
 	resp := cursor.Response()
 	resp.Header = c.header(resp.Header.Revision)
-	resize(held, 0)
+	held.Resize(0)
 	size := proto.Size(resp)
 	if !c.from.Conn.Enqueue(size) {
 		c.cfg.Service.NoteCongested()
 		return nil, errOverloaded
 	}
-	if !c.queue(size) {
+	if !c.from.Queue(size, allowance) {
 		return nil, errOverloaded
 	}
 	return resp, nil
@@ -126,7 +126,7 @@ func (c *call) rangeStream(ctx context.Context, s messages) error {
 		switch part := (&etcdpb.RangeResponse{Kvs: cursor.Take()}); {
 		case len(part.Kvs) == 0:
 			return nil
-		case !c.queue(proto.Size(part)):
+		case !c.from.Queue(proto.Size(part), allowance):
 			return errOverloaded
 		default:
 			return s.SendMsg(&etcdpb.RangeStreamResponse{RangeResponse: part})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
 // leaseResponse returns the response for one of the leases in a reply.
@@ -59,9 +58,9 @@ func (c *call) leases(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.LeaseLeases
 // keepAlive renews leases. A renewal is a log entry, so all requests that arrive while one is in
 // progress share the next.
 func (c *call) keepAlive(ctx context.Context, s messages) error {
-	ctx, release := c.streamContext(ctx, c.stopping)
-	defer release()
-	requests := receive(ctx, s, keyspace.MaxRenewals, func(req *etcdpb.LeaseRequest) int64 { return req.ID })
+	ctx, life := c.openStream(ctx)
+	defer life.Close()
+	requests := receive(ctx, s, c.cfg.Limits.Renewals, func(req *etcdpb.LeaseRequest) int64 { return req.ID })
 	for {
 		var ids []int64
 		select {
@@ -71,13 +70,16 @@ func (c *call) keepAlive(ctx context.Context, s messages) error {
 			} else if !open {
 				return requests.err
 			}
-			for ids = append(ids, id); len(requests.values) > 0 && len(ids) < keyspace.MaxRenewals; {
+			for ids = append(ids, id); len(requests.values) > 0 && len(ids) < c.cfg.Limits.Renewals; {
 				ids = append(ids, <-requests.values)
 			}
 		case <-ctx.Done():
 			return streamError(ctx, ctx.Err())
 		}
-		r, err := c.renew(ctx, ids)
+		// As in etcd, a renewal does not wait forever, because another node may still save the lease.
+		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+		r, err := c.patiently(bounded, func() (reply, error) { return c.renew(bounded, ids) })
+		cancel()
 		if err != nil {
 			return streamError(ctx, err)
 		}

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,6 +22,8 @@ type method struct {
 	handler
 	// public is set if a client may call it without authenticating.
 	public bool
+	// early is set if it does not wait for the verification of its address.
+	early bool
 }
 
 // handler executes a method. It has one of unary, stream and refusal.
@@ -65,7 +68,7 @@ var served = []method{
 	{name: "etcdserverpb.Lease/LeaseLeases", paths: "lease/leases kv/lease/leases", handler: unary((*call).leases)},
 
 	{name: "etcdserverpb.Cluster/MemberList", paths: "cluster/member/list", handler: unary((*call).memberList), public: true},
-	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status)},
+	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status), early: true},
 	{name: "etcdserverpb.Maintenance/Alarm", paths: "maintenance/alarm", handler: unary((*call).alarm)},
 	{name: "etcdserverpb.Maintenance/Defragment", paths: "maintenance/defragment", handler: unary((*call).acknowledge)},
 	{name: "etcdserverpb.Auth/Authenticate", paths: "auth/authenticate", handler: unary((*call).authenticate), public: true},
@@ -106,27 +109,31 @@ func (h *handler) refuse() error {
 	return status.Error(codes.Unimplemented, "this is Holdfast, which does not serve this call of etcd's API: "+h.refusal)
 }
 
-func (s *Server) serveUnary(ctx context.Context, m *method, receive func(any) error) (any, error) {
-	c, err := s.begin(ctx, m.public)
-	if err != nil {
-		return nil, err
+func (sp *space) serveUnary(ctx context.Context, m *method, receive func(any) error) (resp any, err error) {
+	began := time.Now()
+	c, err := sp.begin(ctx, m)
+	if err == nil {
+		resp, err = m.unary(c, ctx, receive)
 	}
-	return m.unary(c, ctx, receive)
+	sp.count(ctx, m, err, time.Since(began))
+	return resp, err
 }
 
-func (s *Server) serveStream(ctx context.Context, m *method, stream messages) error {
+func (sp *space) serveStream(ctx context.Context, m *method, stream messages) (err error) {
+	began := time.Now()
+	defer func() { sp.count(ctx, m, err, time.Since(began)) }()
 	if m.refusal != "" {
 		return m.refuse()
 	}
-	c, err := s.begin(ctx, m.public)
+	c, err := sp.begin(ctx, m)
 	if err != nil {
-		return err
+		return streamError(ctx, err)
 	}
 	return m.stream(c, ctx, stream)
 }
 
 // register registers the methods with gRPC, under etcd's names.
-func (s *Server) register() {
+func (sp *space) register() {
 	services := map[string]*grpc.ServiceDesc{}
 	for _, m := range allMethods() {
 		service, name, _ := strings.Cut(m.name, "/")
@@ -138,39 +145,47 @@ func (s *Server) register() {
 			desc.Methods = append(desc.Methods, grpc.MethodDesc{
 				MethodName: name,
 				Handler: func(_ any, ctx context.Context, receive func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
-					return s.serveUnary(ctx, &m, receive)
+					return sp.serveUnary(ctx, &m, receive)
 				},
 			})
 			continue
 		}
 		desc.Streams = append(desc.Streams, grpc.StreamDesc{
 			StreamName: name, ServerStreams: true, ClientStreams: m.manyRequests,
-			Handler: func(_ any, stream grpc.ServerStream) error { return s.serveStream(stream.Context(), &m, stream) },
+			Handler: func(_ any, stream grpc.ServerStream) error { return sp.serveStream(stream.Context(), &m, stream) },
 		})
 	}
 	for _, desc := range services {
-		s.port.GRPC.RegisterService(desc, nil)
+		sp.port.GRPC.RegisterService(desc, nil)
 	}
-	healthpb.RegisterHealthServer(s.port.GRPC, health.NewServer())
+	healthpb.RegisterHealthServer(sp.port.GRPC, health.NewServer())
 }
 
 // maxMessage bounds a message of a client. Like etcd, the server reads somewhat more than it
 // accepts.
 const maxMessage = 2 << 20
 
-// intakeLimits returns the limits of each method. Watches and renewals have budgets of their own,
-// so that other calls cannot starve them.
-func intakeLimits() func(fullMethod string) *intake.Limits {
+// maxIntakeShares keeps the budgets of a keyspace large enough for several of the largest messages,
+// and for thousands of calls.
+const maxIntakeShares = 8
+
+// intakeLimits returns the limits of each method, for one of a node's keyspaces. Watches and renewals
+// have budgets of their own, so that other calls cannot starve them.
+func intakeLimits(keyspaces int) func(fullMethod string) *intake.Limits {
 	const kib, mib = 1 << 10, 1 << 20
+	shares := min(keyspaces, maxIntakeShares)
+	shareOf := func(open, buffered int) *intake.Budget {
+		return &intake.Budget{Open: open / shares, Buffered: buffered / shares}
+	}
 	var (
 		call = &intake.Limits{
-			Budget: &intake.Budget{Open: 256 * mib, Buffered: 128 * mib}, Call: 12 * kib, Message: maxMessage, Queued: maxMessage, Elements: 8 * mib,
+			Budget: shareOf(256*mib, 128*mib), Call: 12 * kib, Message: maxMessage, Queued: maxMessage, Elements: 8 * mib,
 		}
 		watch = &intake.Limits{
-			Budget: &intake.Budget{Open: 1024 * mib, Buffered: 32 * mib}, Streaming: true, Call: 32 * kib, Message: 64 * kib, Elements: 4 * kib,
+			Budget: shareOf(1024*mib, 32*mib), Streaming: true, Call: 32 * kib, Message: 64 * kib, Elements: 4 * kib,
 		}
 		keepAlive = &intake.Limits{
-			Budget: &intake.Budget{Open: 512 * mib, Buffered: 32 * mib}, Streaming: true, Call: 40 * kib, Message: 4 * kib, Elements: 4 * kib,
+			Budget: shareOf(512*mib, 32*mib), Streaming: true, Call: 40 * kib, Message: 4 * kib, Elements: 4 * kib,
 		}
 	)
 	return func(method string) *intake.Limits {

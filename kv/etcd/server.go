@@ -3,18 +3,19 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
@@ -23,26 +24,49 @@ const (
 	DefaultProgressInterval, MinProgressInterval = 10 * time.Minute, 100 * time.Millisecond
 	// requestTimeout is etcd's default timeout of a write. Here it also bounds each page of a read.
 	requestTimeout = 7 * time.Second
-	// memory bounds the requests, responses and watches of all clients. Kubernetes lists hundreds
-	// of megabytes at once.
-	memory = 1 << 30
-	// stopGrace is how long Stop lets calls finish.
-	stopGrace = 2 * time.Second
+	// defaultMemory is the default of Limits.Memory. Kubernetes lists hundreds of megabytes at once.
+	defaultMemory = 1 << 30
 	// defaultMaxConns is the default of Config.MaxConns.
 	defaultMaxConns = 1024
 )
 
-// Keyspace is a keyspace that a Server serves.
+// Keyspace is an address at which a Server serves a keyspace.
 type Keyspace struct {
 	Name     string
 	Listener net.Listener
 	// URL is where clients reach the listener. They learn it from the member list.
 	URL string
+	// Verified is nil if the address is known to belong to this keyspace. Otherwise the server first
+	// compares it with the rest of the cluster, and calls Verified before it serves it (GATE-5).
+	Verified func()
+	// Guessed is set if the operator may have meant another name. Verification then requires that the
+	// keyspace has been used.
+	Guessed bool
+}
+
+// Limits are the sizes that tests lower. Each zero field means its default.
+type Limits struct {
+	// Memory bounds the requests, responses and watches of all clients.
+	Memory int64
+	// Page bounds the keys that one page of a range examines.
+	Page uint32
+	// Renewals bounds the leases that share one log entry.
+	Renewals int
+	Stream   stream.Limits
+}
+
+func (l *Limits) setDefaults() {
+	l.Memory = cmp.Or(l.Memory, defaultMemory)
+	l.Renewals = cmp.Or(l.Renewals, keyspace.MaxRenewals)
+	standard := stream.DefaultLimits()
+	l.Stream.Window = cmp.Or(l.Stream.Window, standard.Window)
+	l.Stream.Response = cmp.Or(l.Stream.Response, standard.Response)
+	l.Stream.Revision = cmp.Or(l.Stream.Revision, standard.Revision)
 }
 
 // Config configures a Server.
 type Config struct {
-	// Keyspaces must have different, valid names. The server closes their listeners.
+	// Keyspaces must have valid names, which may repeat. The server closes their listeners.
 	Keyspaces []Keyspace
 	Service   *service.Service
 	// Node is the node's ID, and Cluster the name of its cluster.
@@ -53,10 +77,17 @@ type Config struct {
 	// IsMember reports whether another node still belongs to the cluster. If it is nil, the server
 	// presents itself as the only member.
 	IsMember func(node uint64) bool
+	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It returns
+	// nil if there is no such replica, and may be nil itself.
+	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.
 	MaxConns int
+	Limits   Limits
+	// LogSyncs and Applies are the histograms of the node's writes to its log and to its engine. Both
+	// may be nil.
+	LogSyncs, Applies prometheus.Metric
 	// Secure, Diversion and Metrics may be nil.
 	Secure    *dial.Secure
 	Diversion *grpcio.Diversion
@@ -64,78 +95,121 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Server serves keyspaces to etcd's clients.
+// Server serves keyspaces to etcd's clients. It stops together with its service.
 type Server struct {
-	cfg  Config
-	port *grpcio.Port
-	// spaces are in the order of Config.Keyspaces.
+	cfg    Config
 	spaces []*space
-	// stopping ends the streams and the background work, which running waits for.
-	stopping context.Context
-	stop     context.CancelCauseFunc
-	running  sync.WaitGroup
-	stopOnce sync.Once
+	// addresses are in the order of Config.Keyspaces.
+	addresses []*address
+	// requests counts the calls of all keyspaces.
+	requests *prometheus.CounterVec
+	// stopping ends the background work, which running waits for. closed ends the last calls.
+	stopping, closed context.Context
+	running          sync.WaitGroup
 	// decoding lets one large JSON message be decoded at a time.
 	decoding sync.Mutex
 }
 
-// space is a keyspace on this node.
+// space is a keyspace on this node. It has a port of its own, so that its clients cannot lock out
+// those of another keyspace (GATE-6).
 type space struct {
 	*Server
-	name []byte
-	// clusterID and self are how the keyspace and this node appear to clients.
+	name      []byte
 	clusterID uint64
-	self      *etcdpb.Member
-	feed      feed
+	port      *grpcio.Port
+	// listeners are those of the port, in the same order.
+	listeners []*address
+	// wanted is signaled when a call waits for the verification of an address.
+	wanted  chan struct{}
+	feed    feed
+	known   lastKnown
+	metrics metrics
 }
 
-// Start serves the keyspaces until Stop or Close is called.
+// Start serves the keyspaces until the service is stopped or closed.
 func Start(cfg Config) *Server {
 	cfg.ProgressInterval = cmp.Or(cfg.ProgressInterval, DefaultProgressInterval)
-	s := &Server{cfg: cfg}
-	s.stopping, s.stop = context.WithCancelCause(context.Background())
-	s.port = grpcio.NewPort(grpcio.PortConfig{
-		Secure: cfg.Secure, Diversion: cfg.Diversion, MaxConns: cmp.Or(cfg.MaxConns, defaultMaxConns), Memory: memory,
-		Admission: service.Admission{MaxUnsent: memory / 4, Timeout: requestTimeout, Metrics: cfg.Metrics},
-		Limits:    intakeLimits(), Status: intakeStatus, HTTP: s.gateway(), Logger: cfg.Logger,
-	})
-	s.register()
-	var listeners []net.Listener
+	cfg.Limits.setDefaults()
+	s := &Server{cfg: cfg, requests: newRequestCounter()}
+	s.stopping, s.closed = cfg.Service.Lifetime()
 	for _, k := range cfg.Keyspaces {
-		sp := &space{
-			Server: s, name: []byte(k.Name), clusterID: xxhash.Sum64String(cfg.Cluster + "/" + k.Name),
-			self: &etcdpb.Member{ID: cfg.Node, Name: fmt.Sprint("node-", cfg.Node), PeerURLs: []string{cfg.PeerURL}, ClientURLs: []string{k.URL}},
-		}
-		sp.feed.init(s.stopping, stream.DefaultLimits())
-		s.spaces, listeners = append(s.spaces, sp), append(listeners, k.Listener)
-		s.running.Go(sp.follow)
-		s.running.Go(sp.announce)
+		a := newAddress(k)
+		s.addresses = append(s.addresses, a)
+		sp := s.spaceNamed(k.Name)
+		sp.listeners = append(sp.listeners, a)
 	}
-	s.port.Serve(listeners)
+	conns := &service.Pool{Size: int64(cmp.Or(cfg.MaxConns, defaultMaxConns)), Tenants: len(s.spaces)}
+	memory := &service.Pool{Size: cfg.Limits.Memory, Tenants: len(s.spaces)}
+	for _, sp := range s.spaces {
+		sp.start(conns, memory)
+	}
+	cfg.Service.Attach(s)
 	return s
 }
 
-// Stop sends the clients to other nodes, and gives their calls a short time to finish. Call it
-// before the service stops.
-func (s *Server) Stop(ctx context.Context) {
-	s.stopOnce.Do(func() {
-		ctx, cancel := context.WithTimeout(ctx, stopGrace)
-		defer cancel()
-		s.stop(errStopped)
-		s.port.Stop(ctx)
-		s.running.Wait()
-	})
+// spaceNamed returns a keyspace, and adds it on first use.
+func (s *Server) spaceNamed(name string) *space {
+	for _, sp := range s.spaces {
+		if string(sp.name) == name {
+			return sp
+		}
+	}
+	sp := &space{Server: s, name: []byte(name), clusterID: xxhash.Sum64String(s.cfg.Cluster + "/" + name), wanted: make(chan struct{}, 1)}
+	s.spaces = append(s.spaces, sp)
+	return sp
 }
 
-// Close closes all connections at once.
-func (s *Server) Close() {
-	ended, cancel := context.WithCancel(context.Background())
-	cancel()
-	s.Stop(ended)
+func (sp *space) start(conns, memory *service.Pool) {
+	cfg := &sp.cfg
+	sp.feed.init(cfg.Limits.Stream)
+	sp.metrics.init()
+	sp.port = grpcio.NewPort(grpcio.PortConfig{
+		Secure: cfg.Secure, Diversion: cfg.Diversion, Conns: conns, Memory: memory,
+		Admission: service.Admission{MaxUnsent: int(memory.Size / 4), Timeout: requestTimeout, Metrics: cfg.Metrics, Drains: true},
+		Limits:    intakeLimits(len(sp.spaces)), Status: intakeStatus, HTTP: sp.gateway(),
+		Logger: cfg.Logger.With("keyspace", string(sp.name)),
+	})
+	sp.register()
+	var listeners []net.Listener
+	for _, a := range sp.listeners {
+		listeners = append(listeners, a.Listener)
+	}
+	sp.running.Go(sp.follow)
+	sp.running.Go(sp.keepAnnouncing)
+	sp.port.Serve(listeners)
+}
+
+// Drain implements service.FrontEnd. It sends the clients to other nodes.
+func (s *Server) Drain() {
+	s.stopPorts(s.closed)
+	s.Wait()
+}
+
+// Disconnect implements service.FrontEnd.
+func (s *Server) Disconnect() { s.stopPorts(s.stopping) }
+
+// Wait implements service.FrontEnd.
+func (s *Server) Wait() { s.running.Wait() }
+
+// Stop stops the service, and with it the server.
+func (s *Server) Stop(ctx context.Context) { s.cfg.Service.Stop(ctx) }
+
+// stopPorts lets the calls of all keyspaces finish until ctx ends.
+func (s *Server) stopPorts(ctx context.Context) {
+	var stopping sync.WaitGroup
+	for _, sp := range s.spaces {
+		stopping.Go(func() { sp.port.Stop(ctx) })
+	}
+	stopping.Wait()
 }
 
 // HeldBytes returns the memory that the server holds for its clients.
-func (s *Server) HeldBytes() int64 { return s.port.Admission.Budget.Bytes() }
+func (s *Server) HeldBytes() (bytes int64) {
+	for _, sp := range s.spaces {
+		bytes += sp.port.Admission.Budget.Bytes()
+	}
+	return bytes
+}
 
 // term is the Raft term that clients see. Patroni distrusts a member whose term goes back, which
 // that of a partition does when the keyspace is restored.

@@ -27,14 +27,18 @@ type watcher struct {
 }
 
 func (c *call) watch(ctx context.Context, s messages) error {
-	w := &watcher{call: c, out: s, work: make(chan struct{}, 1), held: c.newAccount()}
+	ctx, life := c.openStream(ctx)
+	defer life.Close()
+	w := &watcher{call: c, out: s, work: make(chan struct{}, 1), held: &life.Account}
 	var healthy context.Context
-	c.feed.locked(func() { w.stream, healthy = c.feed.hub.NewStream(func() { sleep.Wake(w.work) }), c.feed.healthy })
-	defer resize(w.held, 0)
+	c.feed.locked(func() {
+		w.stream = c.feed.hub.NewStream(func() { sleep.Wake(w.work) })
+		healthy = c.feed.healthy
+	})
 	defer c.feed.locked(w.stream.Close)
-	ctx, release := c.streamContext(ctx, healthy)
-	defer release()
-
+	if requiresLeader(ctx) {
+		defer context.AfterFunc(healthy, func() { life.Cancel(context.Cause(healthy)) })()
+	}
 	requests := receive(ctx, s, 0, func(req *etcdpb.WatchRequest) *etcdpb.WatchRequest { return req })
 	arriving := requests.values
 	ticks := time.NewTicker(c.cfg.ProgressInterval)
@@ -76,7 +80,7 @@ func (w *watcher) handle(ctx context.Context, req *etcdpb.WatchRequest) error {
 		w.feed.locked(func() { w.stream.Cancel(req.CancelRequest.WatchId, "") })
 		return nil
 	}
-	now, err := w.readPart(ctx, &etcdpb.Query{}, w.anyKey(auth.Data))
+	now, err := w.query(ctx, &etcdpb.Query{})
 	switch create := req.CreateRequest; {
 	case create != nil && errors.Is(err, errDenied):
 		w.feed.locked(func() { w.stream.Reject(errDenied.Error(), &etcdpb.Reply{}) })
@@ -112,7 +116,7 @@ func (w *watcher) step(ctx context.Context) error {
 		})
 		var err error
 		switch {
-		case !resize(w.held, bytes):
+		case !w.held.Resize(bytes):
 			return errOverloaded
 		case query != nil:
 			err = w.catchUp(ctx, query)
@@ -120,7 +124,7 @@ func (w *watcher) step(ctx context.Context) error {
 			return nil
 		case len(resp.Events) > 0 && !w.from.Caller.May(w.mayWatch(req)): // GATE-1
 			w.feed.locked(func() { w.stream.Cancel(resp.WatchId, errDenied.Error()) })
-		case !w.queue(proto.Size(resp)):
+		case !w.from.Queue(proto.Size(resp), allowance):
 			return errOverloaded
 		default:
 			resp.Header = w.header(resp.Header.Revision)
@@ -137,10 +141,14 @@ func (w *watcher) step(ctx context.Context) error {
 
 // catchUp executes the query of a watch that is behind the hub.
 func (w *watcher) catchUp(ctx context.Context, query *etcdpb.Query) error {
-	r, err := w.readPart(ctx, query, w.anyKey(auth.Data))
+	r, err := w.query(ctx, query)
 	if err != nil && !errors.Is(err, errCompacted) {
 		return err
 	}
 	w.feed.locked(func() { w.stream.Answer(r.Reply) })
 	return nil
+}
+
+func (w *watcher) query(ctx context.Context, query *etcdpb.Query) (reply, error) {
+	return w.patiently(ctx, func() (reply, error) { return w.readPart(ctx, query, w.anyKey(auth.Data)) })
 }

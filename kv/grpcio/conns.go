@@ -37,10 +37,9 @@ type Conns struct {
 	log *slog.Logger
 	// started is the origin of all times in this file.
 	started time.Time
-	// maxClients and maxOthers bound the connections of clients and the connections of unknown
-	// kind. The latter may also use the free slots of clients, unless they are silent or
-	// unauthenticated.
-	maxClients, maxOthers int
+	// slots counts and bounds the connections, except those of other nodes.
+	slots service.Budget
+
 	// held is the memory held for clients.
 	held service.Budget
 
@@ -104,11 +103,18 @@ type connAddr struct {
 // NewConns returns a Conns that allows at most maximum connections, but at least 2, in addition to
 // the connections of other nodes.
 func NewConns(maximum int, log *slog.Logger) *Conns {
-	others := min(max(1, maximum/4), 1024)
 	return &Conns{
-		log: log, started: time.Now(), maxClients: max(1, maximum-others), maxOthers: others,
+		log: log, started: time.Now(), slots: service.Budget{Limit: int64(maximum)},
 		clients: make(map[*conn]struct{}), warned: -connWarningEvery,
 	}
+}
+
+// limits returns the bounds on the connections of clients and on those of unknown kind. The latter
+// may also use the free slots of clients, unless they are silent.
+func (c *Conns) limits() (maxClients, maxOthers int) {
+	all := int(c.slots.Capacity())
+	maxOthers = min(max(1, all/4), 1024)
+	return max(1, all-maxOthers), maxOthers
 }
 
 // Listen returns l with its connections counted and bounded.
@@ -134,6 +140,7 @@ func (c *Conns) add(raw net.Conn) *conn {
 	n.remote = connAddr{Addr: raw.RemoteAddr(), conn: n}
 	c.mu.Lock()
 	n.place = c.unknown[connSilent].PushBack(n)
+	c.slots.Add(1)
 	excess := c.excess()
 	if c.ended {
 		excess = n
@@ -143,8 +150,10 @@ func (c *Conns) add(raw net.Conn) *conn {
 	return n
 }
 
-// maxUnauthenticated bounds the connections of kind connUnauthenticated.
-const maxUnauthenticated = 256
+// The connections of kind connUnauthenticated may use the free slots of clients, within these bounds.
+// A client with a token connects to all nodes, and may never make a call on most of them. It would
+// reopen each connection that is closed.
+const minUnauthenticated, maxUnauthenticated = 256, 4096
 
 // excess returns a connection of unknown kind that must be closed since there are too many, or nil.
 // Silent connections are closed first. The caller holds mu.
@@ -153,8 +162,11 @@ func (c *Conns) excess() *conn {
 	for i := range c.unknown {
 		total += c.unknown[i].Len()
 	}
-	full := total > c.maxOthers+max(0, c.maxClients-len(c.clients))
-	for kind, most := range [connClient]int{connSilent: c.maxOthers, connUnauthenticated: min(maxUnauthenticated, c.maxOthers), connOther: total} {
+	maxClients, maxOthers := c.limits()
+	free := max(0, maxClients-len(c.clients))
+	full := total > maxOthers+free
+	unauthenticated := max(min(minUnauthenticated, maxOthers), min(free, maxUnauthenticated))
+	for kind, most := range [connClient]int{connSilent: maxOthers, connUnauthenticated: unauthenticated, connOther: total} {
 		if n := c.unknown[kind].Len(); n > most || full && n > 0 {
 			c.warn()
 			return c.unknown[kind].Front().Value.(*conn)
@@ -194,7 +206,7 @@ func (c *Conns) warn() {
 		return
 	}
 	c.log.Warn("too many client connections: closing idle ones and refusing new ones; to allow more, raise the limit on open files (ulimit -n)",
-		"limit", c.maxClients+c.maxOthers, "clients", len(c.clients), "closed_or_refused", c.dropped)
+		"limit", c.slots.Capacity(), "clients", len(c.clients), "closed_or_refused", c.dropped)
 	c.warned, c.dropped = now, 0
 }
 
@@ -308,6 +320,9 @@ func (n *conn) setKind(to connKind) {
 	case is == connClosed:
 		return
 	}
+	if to > connClient && connKind(n.kind.Load()) <= connClient {
+		c.slots.Add(-1)
+	}
 	n.kind.Store(uint32(to))
 	switch {
 	case to < connClient:
@@ -376,7 +391,7 @@ func (n *conn) use() bool {
 	c := n.conns
 	c.mu.Lock()
 	var idle *conn
-	if len(c.clients) >= c.maxClients {
+	if maxClients, _ := c.limits(); len(c.clients) >= maxClients {
 		c.warn()
 		if idle = c.longestIdle(now); idle == nil {
 			c.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	grpcpeer "google.golang.org/grpc/peer"
 
@@ -36,11 +37,10 @@ type PortConfig struct {
 	Secure *dial.Secure
 	// Diversion may be nil.
 	Diversion *Diversion
-	// MaxConns bounds the connections of all listeners together.
-	MaxConns int
-	// Admission is copied. The port supplies its Budget, with the limit Memory.
+	// Conns and Memory are shared with other ports.
+	Conns, Memory *service.Pool
+	// Admission is copied. The port supplies its Budget.
 	Admission service.Admission
-	Memory    int64
 	// Limits and Status are as in intake.Config.
 	Limits func(fullMethod string) *intake.Limits
 	Status func(*kvpb.Response) error
@@ -69,9 +69,11 @@ type Port struct {
 
 // NewPort returns a port without listeners.
 func NewPort(cfg PortConfig) *Port {
-	p := &Port{cfg: cfg, conns: NewConns(cfg.MaxConns, cfg.Logger), Admission: cfg.Admission, toGRPC: newConnQueue(), toHTTP: newConnQueue()}
+	p := &Port{cfg: cfg, conns: NewConns(0, cfg.Logger), Admission: cfg.Admission, toGRPC: newConnQueue(), toHTTP: newConnQueue()}
 	p.Admission.Budget = &p.conns.held
-	p.conns.held.Limit, p.conns.held.Reclaim = cfg.Memory, func() { p.conns.closeSlowReaders(time.Now()) }
+	p.conns.slots.Join(cfg.Conns)
+	p.conns.held.Join(cfg.Memory)
+	p.conns.held.Reclaim = func() { p.conns.closeSlowReaders(time.Now()) }
 	p.GRPC = intake.NewServer(intake.Config{
 		Credentials: identified{&handshaker{secure: cfg.Secure}}, Untrusted: unauthenticated,
 		Limits: cfg.Limits, Status: cfg.Status, ReadBuffer: dial.BufferBytes,
@@ -79,7 +81,7 @@ func NewPort(cfg PortConfig) *Port {
 			superviseLink(l)
 			return cfg.Diversion.admit(l)
 		},
-	}, ServerOptions()...)
+	}, append(ServerOptions(), grpc.NumStreamWorkers(uint32(callWorkers/cfg.Memory.Tenants)))...)
 	p.http = &http.Server{
 		Handler: cfg.HTTP, ReadTimeout: httpReadTimeout, IdleTimeout: httpIdleTimeout, MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),

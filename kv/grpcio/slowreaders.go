@@ -67,7 +67,7 @@ func (c *Conns) slowReaders(now time.Time, restart bool) (slow []*conn) {
 			smallBytes += int64(n.Unsent())
 		}
 	}
-	if smallBytes > c.held.Limit/4 {
+	if smallBytes > c.held.Capacity()/4 {
 		return append(slow, small...)
 	}
 	return slow

@@ -2,9 +2,9 @@ package server
 
 import (
 	"cmp"
-	"fmt"
 	"net"
-	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
@@ -12,32 +12,34 @@ import (
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
-// Keyspace is a keyspace that a node serves to etcd's clients.
+// Keyspace is an address at which a node serves a keyspace to etcd's clients.
 type Keyspace struct {
 	// Name must be valid (keyspace.CheckName). Address is where to listen; see CheckEtcdAddress.
 	Name, Address string
 	// URL is what the member list says about this node. "" derives it from Address.
 	URL string
+	// Confirmed serves the keyspace even if the address has served another one, or if other nodes
+	// serve another one at its port number.
+	Confirmed bool
+	// Guessed is described in etcd.Keyspace.
+	Guessed bool
 }
 
 // CheckEtcdAddress is like CheckRedisAddress, for the port of a keyspace.
-func CheckEtcdAddress(address string, requiresTLS, insecure bool) error {
-	return checkClientAddress("etcd", address, requiresTLS, insecure)
+func CheckEtcdAddress(address string, hasTLS, insecure bool) error {
+	return checkClientAddress("etcd", address, hasTLS, insecure)
 }
 
 func (s *Server) listenForEtcd() error {
-	for i, k := range s.cfg.Etcd {
-		if slices.ContainsFunc(s.cfg.Etcd[:i], func(other Keyspace) bool { return other.Name == k.Name }) {
-			return fmt.Errorf("keyspace %q is listed twice", k.Name)
-		}
-		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.requiresTLS(), s.cfg.Insecure)); err != nil {
+	for _, k := range s.cfg.Etcd {
+		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.secure != nil, s.cfg.Insecure)); err != nil {
 			return err
 		}
 		l, err := s.cfg.listen(k.Address)
 		if err != nil {
 			return err
 		}
-		s.keyspaces = append(s.keyspaces, etcd.Keyspace{Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k.Address, l))})
+		s.keyspaces = append(s.keyspaces, etcd.Keyspace{Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k.Address, l)), Guessed: k.Guessed})
 	}
 	return nil
 }
@@ -54,8 +56,9 @@ func (s *Server) urlOf(address string, l net.Listener) string {
 	return s.scheme() + net.JoinHostPort(host, port)
 }
 
+// scheme returns the scheme that all clients of the node can use.
 func (s *Server) scheme() string {
-	if s.secure != nil {
+	if s.requiresTLS() {
 		return "https://"
 	}
 	return "http://"
@@ -71,9 +74,11 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
-		Secure: s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
+		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
+		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
+		Secure:   s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
 	})
-	s.registry.MustRegister(clientMemory("etcd", s.etcd.HeldBytes))
+	s.registry.MustRegister(clientMemory("etcd", s.etcd.HeldBytes), s.etcd.Collector())
 	for _, k := range s.keyspaces {
 		s.log.Info("serving etcd clients", "keyspace", k.Name, "address", k.Listener.Addr().String(), "url", k.URL)
 	}
@@ -89,10 +94,9 @@ func (s *Server) EtcdAddr(name string) string {
 	return ""
 }
 
-// closeEtcd closes the ports of the keyspaces, and all their connections.
-func (s *Server) closeEtcd() {
+// closeEtcdListeners closes the ports of the keyspaces if nothing served them.
+func (s *Server) closeEtcdListeners() {
 	if s.etcd != nil {
-		s.etcd.Close()
 		return
 	}
 	for _, k := range s.keyspaces {

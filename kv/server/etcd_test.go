@@ -43,7 +43,7 @@ func (c *cluster) etcdClient(id env.NodeID, name string, open dial.Func) etcdtes
 	client := must(etcdtest.Dial(c.servers[id].EtcdAddr(name), open))
 	c.t.Cleanup(client.Close)
 	c.await("the keyspace is served", func() bool {
-		return status.Code(client.Call(context.Background(), etcdtest.Status, &etcdpb.Empty{}, &etcdpb.StatusResponse{})) != codes.Unavailable
+		return status.Code(client.Call(context.Background(), etcdtest.Alarm, &etcdpb.Empty{}, &etcdpb.Empty{})) != codes.Unavailable
 	})
 	return client
 }
@@ -277,6 +277,7 @@ func testEtcdClientsAreSentElsewhere(t *testing.T) {
 	var watches [2][]func() (*etcdpb.WatchResponse, error)
 	for id := range env.NodeID(2) {
 		a := c.etcdClient(id+1, "a", nil)
+		a.RequireLeader = true
 		for _, a.JSON = range []bool{true, false} {
 			next := etcdWatch(t, a, &etcdpb.WatchCreateRequest{Key: []byte("k")})
 			require.True(t, must(next()).Created)
@@ -286,10 +287,12 @@ func testEtcdClientsAreSentElsewhere(t *testing.T) {
 	survivor := c.etcdClient(1, "a", nil)
 	c.stop(2)
 	c.kill(3)
-	for _, next := range append(watches[0], watches[1]...) {
-		_, err := next()
-		require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
-		require.NotContains(t, err.Error(), "no leader", "Go clients would not resume")
+	// Go clients resume after any other error than "no leader".
+	for i, text := range []string{"no leader", "server stopped"} {
+		for _, next := range watches[i] {
+			_, err := next()
+			requireStatus(t, err, codes.Unavailable, text)
+		}
 	}
 	survivor.JSON = true
 	requireStatus(t, survivor.Call(t.Context(), etcdtest.Range, everything(), &etcdpb.Empty{}), codes.Unavailable, "etcdserver: no leader")

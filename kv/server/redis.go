@@ -10,21 +10,22 @@ import (
 )
 
 // CheckRedisAddress returns an error if other machines could reach the Redis port without
-// authenticating. requiresTLS is set if the node only accepts clients with TLS. insecure is set if
-// the operator has confirmed that the node is meant to be insecure.
-func CheckRedisAddress(address string, requiresTLS, insecure bool) error {
+// authenticating. hasTLS is set if the node has a certificate: optional TLS is a deliberate step, in
+// which existing clients must keep their access. insecure is set if the operator
+// has confirmed that the node is meant to be insecure.
+func CheckRedisAddress(address string, hasTLS, insecure bool) error {
 	if address == "" {
 		return nil
 	}
-	return checkClientAddress("Redis", address, requiresTLS, insecure)
+	return checkClientAddress("Redis", address, hasTLS, insecure)
 }
 
-func checkClientAddress(protocol, address string, requiresTLS, insecure bool) error {
+func checkClientAddress(protocol, address string, hasTLS, insecure bool) error {
 	at, err := net.ResolveTCPAddr("tcp", address)
 	switch {
 	case err != nil:
 		return fmt.Errorf("the address %q for %s clients is invalid: %w", address, protocol, err)
-	case requiresTLS || insecure || at.IP.IsLoopback():
+	case hasTLS || insecure || at.IP.IsLoopback():
 		return nil
 	}
 	return fmt.Errorf("other machines could reach %s, and every %s client can read, write and delete everything", address, protocol)
@@ -34,7 +35,7 @@ func (s *Server) listenForRedis() (err error) {
 	if s.cfg.RedisAddress == "" {
 		return nil
 	}
-	if err := CheckRedisAddress(s.cfg.RedisAddress, s.requiresTLS(), s.cfg.Insecure); err != nil {
+	if err := CheckRedisAddress(s.cfg.RedisAddress, s.secure != nil, s.cfg.Insecure); err != nil {
 		return err
 	}
 	s.redisListener, err = s.cfg.listen(s.cfg.RedisAddress)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -69,7 +71,15 @@ func (s *Server) exposed() bool {
 	if s.requiresTLS() || s.cfg.Insecure {
 		return false
 	}
-	tcp, ok := s.listener.Addr().(*net.TCPAddr)
+	return routable(s.listener) || routable(s.redisListener) || slices.ContainsFunc(s.keyspaces, func(k etcd.Keyspace) bool { return routable(k.Listener) })
+}
+
+// routable reports whether other machines can reach a listener, which may be nil.
+func routable(l net.Listener) bool {
+	if l == nil {
+		return false
+	}
+	tcp, ok := l.Addr().(*net.TCPAddr)
 	return ok && !tcp.IP.IsLoopback()
 }
 
@@ -153,6 +163,7 @@ type backend struct {
 func (b *backend) Status() *kvpb.NodeStatus {
 	st := b.Node.Status()
 	b.server.describeSecurity(st)
+	b.server.describeEtcdPorts(st)
 	return st
 }
 

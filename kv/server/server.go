@@ -56,6 +56,7 @@ type Server struct {
 	// etcd is nil unless there are keyspaces.
 	keyspaces []etcd.Keyspace
 	etcd      *etcd.Server
+	etcdPorts etcdPorts
 	probes    probes
 	registry  *prometheus.Registry
 
@@ -168,6 +169,9 @@ func (s *Server) openData() (err error) {
 		return err
 	}
 	if err := s.checkSecureMode(); err != nil {
+		return err
+	}
+	if err := s.checkEtcdPorts(); err != nil {
 		return err
 	}
 	s.addresses = s.knownAddresses()
@@ -297,6 +301,7 @@ func (s *Server) serve() {
 		MaxHeld: s.cfg.Tuning.MaxHeld, MaxWatchResponse: s.cfg.Tuning.WatchResponseBytes,
 	})
 	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
+	s.serveEtcd(metrics) // before anybody can ask for the status of its ports
 	s.registerNode()
 	s.grpc = grpcio.NewServer(grpcio.Services{
 		KV: s.kv, Store: store.New(s.service, s.kv), Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers,
@@ -317,7 +322,6 @@ func (s *Server) serve() {
 	s.probes.watch(s)
 	s.watchIsolation()
 	s.watchProblems()
-	s.serveEtcd(metrics)
 }
 
 // serviceConfig returns the configuration of the service, whose clients connect with the node's own
@@ -402,6 +406,7 @@ func (s *Server) Status(ctx context.Context) (*kvpb.NodeStatus, error) {
 		return nil, err
 	}
 	s.describeSecurity(st)
+	s.describeEtcdPorts(st)
 	return st, nil
 }
 

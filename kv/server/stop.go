@@ -46,7 +46,6 @@ func (s *Server) Stop(ctx context.Context) error {
 // It returns when the files are closed. Closing the log does not make any more of it durable.
 func (s *Server) Kill() {
 	s.ending.Do(func() {
-		s.closeEtcd()
 		s.service.Close()
 		s.health.End()
 		s.conns.EndSilent()
@@ -60,9 +59,6 @@ func (s *Server) Kill() {
 func (s *Server) shutDown(ctx context.Context) error {
 	s.health.Shutdown()
 	s.probes.end("the node is stopping")
-	if s.etcd != nil {
-		s.etcd.Stop(ctx)
-	}
 	s.service.Stop(ctx) // its calls still need this node
 	handOver(ctx, s.loop, s.node, cmp.Or(s.cfg.handOverTimeout, maxHandOver))
 	var failure error
@@ -148,7 +144,7 @@ func (s *Server) release() error {
 		_ = s.listener.Close() // closed already if gRPC served on it
 	}
 	s.closeRedisListener()
-	s.closeEtcd()
+	s.closeEtcdListeners()
 	if s.book != nil {
 		s.book.end()
 	}

@@ -2,11 +2,13 @@ package intake
 
 import (
 	"errors"
+	"fmt"
 
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // largeMessage is the size from which the messages of a Budget are decoded one at a time.
@@ -59,7 +61,8 @@ func (c *call) decode(data mem.BufferSlice, into proto.Message) error {
 		err = dial.Codec{}.Unmarshal(mem.BufferSlice{whole}, into)
 	}
 	if err != nil {
-		return in.invalid("cannot decode the %s: %v", into.ProtoReflect().Descriptor().Name(), err)
+		message := fmt.Sprintf("cannot decode the %s: %v", into.ProtoReflect().Descriptor().Name(), err)
+		return in.cfg.Status(&kvpb.Response{Code: kvpb.Code_INVALID, Reason: kvpb.Reason_MALFORMED_MESSAGE, Message: message})
 	}
 	return nil
 }

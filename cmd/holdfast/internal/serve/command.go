@@ -243,7 +243,7 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 	listen := o.useAddresses(members)
 	compact, err := o.compactBytes()
 	mem, memErr := o.divideMemory(availableMemory())
-	keyspaces, etcdErr := o.etcd.keyspaces(o.requiresTLS(), o.insecure, o.otherProtection())
+	keyspaces, etcdErr := o.etcd.keyspaces(o.tlsDir != "", o.insecure, otherProtection)
 	if err := cmp.Or(o.checkJoining(members), o.checkSharding(), o.checkTiming(), memErr, err, etcdErr); err != nil {
 		return server.Config{}, err
 	}

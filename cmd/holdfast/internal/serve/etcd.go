@@ -26,14 +26,16 @@ const (
 
 // etcdOptions are the settings of etcd's API.
 type etcdOptions struct {
-	listen, advertise []string
-	progress          time.Duration
+	listen, advertise, confirm []string
+	progress                   time.Duration
 }
 
 func (o *etcdOptions) addTo(f *pflag.FlagSet) {
 	config.ListVar(f, &o.listen, EtcdFlag, nil,
 		"serve keyspaces to etcd clients (comma-separated NAME=HOST:PORT); an address that other machines can reach requires --tls-dir or --insecure")
 	config.ListVar(f, &o.advertise, "etcd-advertise", nil, "URLs that etcd clients find in the member list, if they differ from --etcd-listen (comma-separated NAME=URL)")
+	config.ListVar(f, &o.confirm, "etcd-confirm", nil,
+		"serve these keyspaces although their ports have served other ones, on this node or another (comma-separated NAME=PORT)")
 	f.DurationVar(&o.progress, "etcd-progress-interval", etcd.DefaultProgressInterval, "interval of the progress notifications that etcd watches can ask for")
 }
 
@@ -43,32 +45,71 @@ func (o *etcdOptions) keyspaces(closed, insecure bool, next string) (all []serve
 	if len(o.listen) > 0 && o.progress < etcd.MinProgressInterval {
 		return nil, exit.Usagef("the default is 10m", "--etcd-progress-interval must be at least %v, got %v", etcd.MinProgressInterval, o.progress)
 	}
-	find := func(name string) int {
-		return slices.IndexFunc(all, func(k server.Keyspace) bool { return k.Name == name })
-	}
-	for _, setting := range o.listen {
+	for i, setting := range o.listen {
 		k, err := ParseKeyspace(setting, closed, insecure, next)
 		if err != nil {
 			return nil, err
 		}
-		if find(k.Name) >= 0 {
-			return nil, exit.Usagef("give each address another keyspace, or listen on all addresses with NAME=:PORT", "--%s has keyspace %q twice", EtcdFlag, k.Name)
+		if slices.ContainsFunc(all, func(other server.Keyspace) bool { return other.Address == k.Address && portOf(k) != "0" }) {
+			return nil, exit.Usagef("give each keyspace a port of its own", "--%s has the address %s twice", EtcdFlag, k.Address)
 		}
+		// NAME=A,B looks like two addresses of one keyspace.
+		k.Guessed = setting == k.Address && i > 0 && (all[i-1].Name != DefaultKeyspace || all[i-1].Guessed)
 		all = append(all, k)
 	}
 	for _, setting := range o.advertise {
-		name, address := cutKeyspace(setting)
-		u, err := url.Parse(address)
-		switch at := find(name); {
-		case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || address != u.Scheme+"://"+u.Host:
-			return nil, exit.Usagef("example: --etcd-advertise k8s=https://node1.example.com:2379", "--etcd-advertise %q is not NAME=http://HOST:PORT or NAME=https://HOST:PORT", setting)
-		case at < 0:
-			return nil, exit.Usagef("add it to --etcd-listen, or correct the name", "--etcd-advertise names keyspace %q, which this node does not serve", name)
-		default:
-			all[at].URL = address
+		if err := advertise(all, setting); err != nil {
+			return nil, err
+		}
+	}
+	for _, setting := range o.confirm {
+		if err := confirm(all, setting); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil
+}
+
+func portOf(k server.Keyspace) string { return etcd.BindingOf(k.Name, k.Address).Port }
+
+// advertise applies an element of --etcd-advertise to the addresses of its keyspace.
+func advertise(all []server.Keyspace, setting string) error {
+	name, address := cutKeyspace(setting)
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || address != u.Scheme+"://"+u.Host {
+		return exit.Usagef("example: --etcd-advertise k8s=https://node1.example.com:2379", "--etcd-advertise %q is not NAME=http://HOST:PORT or NAME=https://HOST:PORT", setting)
+	}
+	served := false
+	for i, k := range all {
+		switch {
+		case k.Name == name:
+			all[i].URL = address
+			served = true
+		case strings.HasSuffix(k.URL, "://"+u.Host):
+			return exit.Usagef("give each keyspace a port of its own", "--etcd-advertise sends the clients of keyspaces %q and %q to %s", k.Name, name, u.Host)
+		}
+	}
+	if !served {
+		return exit.Usagef("add it to --etcd-listen, or correct the name", "--etcd-advertise names keyspace %q, which this node does not serve", name)
+	}
+	return nil
+}
+
+// confirm applies an element of --etcd-confirm. It names both the keyspace and the port, so it
+// confirms no later mistake if it stays in the settings.
+func confirm(all []server.Keyspace, setting string) error {
+	name, port := cutKeyspace(setting)
+	served := false
+	for i, k := range all {
+		if k.Name == name && portOf(k) == port {
+			all[i].Confirmed = true
+			served = true
+		}
+	}
+	if !served {
+		return exit.Usagef("example: --etcd-listen pg=127.0.0.1:2479 --etcd-confirm pg=2479", "--etcd-confirm %q is not a NAME=PORT of --%s", setting, EtcdFlag)
+	}
+	return nil
 }
 
 func cutKeyspace(setting string) (name, rest string) {

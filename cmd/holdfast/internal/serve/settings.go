@@ -44,18 +44,11 @@ func (o *options) checkNode(members map[env.NodeID]string) error {
 }
 
 func (o *options) checkRedis() error {
-	return CheckRedis(o.redis, o.requiresTLS(), o.insecure, LoopbackOnly+o.otherProtection())
+	return CheckRedis(o.redis, o.tlsDir != "", o.insecure, LoopbackOnly+otherProtection)
 }
-
-func (o *options) requiresTLS() bool { return o.tlsDir != "" && !o.tlsOptional }
 
 // otherProtection continues the advice to use a loopback address.
-func (o *options) otherProtection() string {
-	if o.tlsDir != "" {
-		return ""
-	}
-	return ", or --tls-dir, or --insecure to accept unauthenticated clients"
-}
+const otherProtection = ", or --tls-dir, or --insecure to accept unauthenticated clients"
 
 // LoopbackOnly is the advice for a Redis address that would be exposed without TLS.
 const LoopbackOnly = "use a loopback address, e.g. --redis-listen 127.0.0.1:6379"

@@ -69,7 +69,10 @@ var flagRows = map[string]flagRow{
 	"metrics-addr":   {value: "127.0.0.1:7007", changes: fields{"MetricsAddress": "127.0.0.1:7007"}},
 	"redis-listen":   {value: "127.0.0.1:7007", changes: fields{"RedisAddress": "127.0.0.1:7007"}},
 	"etcd-listen": {value: "k8s=127.0.0.1:7007,127.0.0.1:7008", changes: fields{"Etcd": []server.Keyspace{
-		{Name: "k8s", Address: "127.0.0.1:7007"}, {Name: "default", Address: "127.0.0.1:7008"},
+		{Name: "k8s", Address: "127.0.0.1:7007"}, {Name: "default", Address: "127.0.0.1:7008", Guessed: true},
+	}}},
+	"etcd-confirm": {value: "k8s=7007", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
+		{Name: "k8s", Address: "127.0.0.1:7007", Confirmed: true},
 	}}},
 	"etcd-advertise": {value: "k8s=https://a:1", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
 		{Name: "k8s", Address: "127.0.0.1:7007", URL: "https://a:1"},

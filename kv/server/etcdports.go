@@ -1,0 +1,119 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// KeyspaceError means that the settings would give the clients of an address another keyspace than
+// they expect.
+type KeyspaceError struct{ Problem, Advice string }
+
+func (e *KeyspaceError) Error() string { return e.Problem + "; " + e.Advice }
+
+// etcdPorts keeps the record of which keyspace the node serves at each address (GATE-5).
+type etcdPorts struct {
+	// current is in the order of Config.Etcd. It does not change once the node serves.
+	current []datadir.Served
+
+	mu sync.Mutex
+	// recorded also has the ports that are no longer served, because they may still have clients.
+	recorded []datadir.Served
+}
+
+func listenBinding(s datadir.Served) etcd.Binding { return etcd.BindingOf(s.Keyspace, s.Address) }
+
+func urlBinding(s datadir.Served) etcd.Binding { return etcd.BindingOf(s.Keyspace, s.URL) }
+
+func bindingsOf(all []datadir.Served, of func(datadir.Served) etcd.Binding) (bindings []etcd.Binding) {
+	for _, s := range all {
+		bindings = append(bindings, of(s))
+	}
+	return bindings
+}
+
+// find returns the place of the record with the keyspace and the port numbers of s, or -1.
+func (p *etcdPorts) find(s datadir.Served) int {
+	return slices.IndexFunc(p.recorded, func(r datadir.Served) bool {
+		return r.Keyspace == s.Keyspace && listenBinding(r).Port == listenBinding(s).Port && urlBinding(r).Port == urlBinding(s).Port
+	})
+}
+
+// problem says how an address contradicts the record or the node's other addresses, or returns "".
+func (p *etcdPorts) problem(s datadir.Served) string {
+	const changed = "%s has served keyspace %q, and would now serve %q, in which its clients would not find their keys and locks"
+	if rival := listenBinding(s).Rival(bindingsOf(p.recorded, listenBinding)); rival != "" {
+		return fmt.Sprintf(changed, s.Address, rival, s.Keyspace)
+	}
+	if rival := urlBinding(s).Rival(bindingsOf(p.recorded, urlBinding)); rival != "" {
+		return fmt.Sprintf(changed, s.URL, rival, s.Keyspace)
+	}
+	if rival := urlBinding(s).Rival(bindingsOf(p.current, listenBinding)); rival != "" && p.find(s) < 0 {
+		return fmt.Sprintf("the member list would send the clients of keyspace %q to %s, but that port serves keyspace %q", s.Keyspace, s.URL, rival)
+	}
+	return ""
+}
+
+// checkEtcdPorts compares the settings with the record, and has new addresses verified.
+func (s *Server) checkEtcdPorts() (err error) {
+	if len(s.keyspaces) == 0 {
+		return nil
+	}
+	p := &s.etcdPorts
+	if p.recorded, err = datadir.ReadServed(s.cfg.FS, s.dir.Path()); err != nil {
+		s.log.Warn("cannot read which keyspaces this node has served, so the cluster is asked", "error", err)
+	}
+	for i, k := range s.cfg.Etcd {
+		p.current = append(p.current, datadir.Served{Keyspace: k.Name, Address: k.Address, URL: s.keyspaces[i].URL, Confirmed: k.Confirmed})
+	}
+	var known []datadir.Served
+	for i, served := range p.current {
+		switch at := p.find(served); {
+		case listenBinding(served).Port == "0": // No client knows the port yet.
+		case served.Confirmed:
+			known = append(known, served)
+		case p.problem(served) != "":
+			return &KeyspaceError{Problem: p.problem(served), Advice: listenBinding(served).Advice()}
+		case at >= 0:
+			p.current[i].Confirmed = p.recorded[at].Confirmed
+			known = append(known, p.current[i])
+		default:
+			s.keyspaces[i].Verified = func() { s.recordEtcdPort(served) }
+		}
+	}
+	for _, served := range known {
+		s.recordEtcdPort(served)
+	}
+	return nil
+}
+
+// recordEtcdPort records that an address is served, in place of what its port has served before.
+func (s *Server) recordEtcdPort(served datadir.Served) {
+	p := &s.etcdPorts
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.recorded = slices.DeleteFunc(p.recorded, func(r datadir.Served) bool {
+		return listenBinding(r).Port == listenBinding(served).Port && !slices.Contains(p.current, r)
+	})
+	if !slices.Contains(p.recorded, served) {
+		p.recorded = append(p.recorded, served)
+	}
+	// A full disk must not close the port. Without the record, the next run asks the cluster again.
+	if err := datadir.WriteServed(s.cfg.FS, s.dir.Path(), p.recorded); err != nil {
+		s.log.Warn("cannot record which keyspaces this node serves", "error", err)
+	}
+}
+
+// describeEtcdPorts adds the addresses of keyspaces to a status.
+func (s *Server) describeEtcdPorts(st *kvpb.NodeStatus) {
+	for i, served := range s.etcdPorts.current {
+		st.EtcdPorts = append(st.EtcdPorts, &kvpb.EtcdPort{
+			Keyspace: served.Keyspace, Url: validUTF8(served.URL), Refusal: s.etcd.Refusal(i), Confirmed: served.Confirmed,
+		})
+	}
+}
