@@ -117,8 +117,9 @@ func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time
 	invalid := false
 	for {
 		for _, call := range t.Calls() {
+			// In a SNAPSHOT_CONFIRM, this tells the node that the client knows keyspaces.
+			call.Request.SnapshotPauseMs = flow.TimeoutMs(limit)
 			if call.Request.Kind == kvpb.RequestKind_SNAPSHOT_TAKE {
-				call.Request.SnapshotPauseMs = flow.TimeoutMs(limit)
 				pausedAt = time.Now()
 			}
 			go func() {

@@ -40,4 +40,6 @@
 //	        can still connect, and other nodes, the Go client and the command line are not delayed.
 //	GRPC-16 A native connection is closed if it does not respond to a ping within dial.DeadAfter.
 //	        That of a standard client is kept for maxClientPause, unless its machine is gone.
+//	GRPC-17 A client that does not know keyspaces cannot read a cluster snapshot that has any in
+//	        the way that a backup does. Its other uses of snapshots work.
 package grpcio

@@ -64,6 +64,8 @@ type KV struct {
 	held      *service.Budget
 	admission service.Admission
 
+	olderBackups olderBackups
+
 	// stopping is closed by Stop.
 	stopping chan struct{}
 	stopOnce sync.Once
@@ -87,6 +89,7 @@ func NewKV(cfg KVConfig) *KV {
 	}
 	k.held.Limit = int64(cfg.MaxHeld)
 	k.admission = service.Admission{Budget: k.held, MaxUnsent: cfg.MaxBuffered, Timeout: cfg.UnaryTimeout, Metrics: cfg.Metrics}
+	k.olderBackups.execute = k.local
 	return k
 }
 
@@ -140,9 +143,17 @@ func (k *KV) CompareAndSet(ctx context.Context, in *kvpb.CompareAndSetRequest) (
 	return casResponse(resp, res), nil
 }
 
-// Do implements the KV service. Unlike the other calls it reports every outcome in the response.
+// Do implements the KV service. Unlike the other calls it reports every outcome in the response,
+// except for GRPC-17.
 func (k *KV) Do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, error) {
-	return k.execute(ctx, req), nil
+	if k.olderBackups.refuses(req) {
+		return nil, errOlderBackup
+	}
+	resp := k.execute(ctx, req)
+	if req.Snapshot != 0 {
+		k.olderBackups.review(ctx, req, resp)
+	}
+	return resp, nil
 }
 
 // one executes a request with one operation.
