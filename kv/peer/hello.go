@@ -104,7 +104,7 @@ func (n *localNode) checkHello(h *kvpb.Hello) error {
 			h.From, cfg.Self)
 	case h.Founding != nil && cfg.Bootstrap != nil && (h.Founding.Partitions == 0) != (cfg.Bootstrap.Partitions == 0):
 		return fmt.Errorf("node %d was started with --partitions %d, node %d with --partitions %d: a cluster is either unsharded (0) or has partitions; "+
-			"restart the misconfigured node with the setting of the others and an empty data directory",
+			"restart the misconfigured node with the setting of the others and a new data directory, and keep the old one",
 			h.From, h.Founding.Partitions, cfg.Self, cfg.Bootstrap.Partitions)
 	case h.Channel >= uint32(env.NumChannels):
 		return fmt.Errorf("unknown channel %d", h.Channel)

@@ -259,7 +259,8 @@ func (v *verifier) warnOfBootstrapSettings(h *kvpb.Hello) {
 	}
 	v.warnedBootstrap[h.From] = true
 	v.cfg.Logger.Warn("two initial members have different --partitions or --replicas: the settings of one of them are used permanently, and "+
-		"`holdfast cluster status` shows which. To change them, delete the data of all nodes and start them with the same settings",
+		"`holdfast cluster status` shows which. Start all nodes with those. For other numbers, move the data to a new cluster "+
+		"with `holdfast backup create` and `holdfast backup restore`",
 		"peer", h.From, "partitions", v.cfg.Bootstrap.Partitions, "replicas", v.cfg.Bootstrap.Replicas,
 		"peer_partitions", h.Founding.Partitions, "peer_replicas", h.Founding.Replicas)
 }

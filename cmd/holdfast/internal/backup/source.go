@@ -154,7 +154,7 @@ func openDirectory(dir string, c choice) (*source, error) {
 	if c.at == "" && len(d.Bad) > 0 { // it may be the newest one
 		bad := slices.Sorted(maps.Keys(d.Bad))[0]
 		return nil, exit.With(exit.Failure, fmt.Errorf("%s: %w (nothing was written)", bad, d.Bad[bad]),
-			"delete it, or choose another backup, such as the newest complete one: --at "+f.Name())
+			"move it out of the directory, or choose another backup, such as the newest complete one: --at "+f.Name())
 	}
 	chain, err := d.Chain(f)
 	return &source{fs: files, dir: d, chain: chain}, err

@@ -70,7 +70,7 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 	switch {
 	case errors.Is(unwritten, keyspaces.ErrNotEmpty):
 		return exit.With(exit.Denied, fmt.Errorf("cannot %s: %w (nothing was written)", what, unwritten),
-			"choose another name, or stop its clients and empty it with `holdfast keyspace drop "+l.Name+"`")
+			"import under another name, and serve that one with --etcd-listen; `holdfast keyspace list` shows the names in use")
 	case unwritten != nil && !l.Begun() && outcome.KindOf(conn.Classify(unwritten)) != outcome.Unknown:
 		return conn.ExplainWrite(unwritten, what)
 	case err != nil && unwritten == nil && !l.Begun():
@@ -81,7 +81,7 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 		} else if unwritten != nil {
 			err = conn.Classify(unwritten)
 		}
-		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import, or run `holdfast keyspace drop "+l.Name+"`; "+closed)
+		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import; "+closed)
 	case source.revision > dumped:
 		s.streams.Talk("note: the dump has revision %d, but the revision of a keyspace never goes back; the keys have kept theirs", dumped)
 	}
