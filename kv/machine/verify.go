@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -26,6 +28,9 @@ type GroupReport struct {
 	// Keys, Sessions and SavedResults count the records of the current state. Bytes is the total
 	// size of the keys and values of all its records.
 	Keys, Sessions, SavedResults, Bytes uint64
+	// Keyspaces describes the keyspaces, whose keys are not among Keys. It is empty if there are
+	// problems.
+	Keyspaces []*etcdpb.Summary
 	// Staged counts the pairs of a Raft snapshot that has not been installed.
 	Staged uint64
 	// Problems lists the first MaxProblems problems, and Omitted counts the rest.
@@ -135,6 +140,14 @@ func (v *verifier) run() error {
 		return fmt.Errorf("read the records: %w", err)
 	}
 	v.conclude(staged)
+	if len(v.Problems) > 0 {
+		return nil
+	}
+	keyspaces, err := keyspace.Open(v.engine, v.keys.key(nil, kindKeyspace))
+	if err != nil {
+		return fmt.Errorf("read the keyspaces: %w", err)
+	}
+	v.Keyspaces = keyspaces.Summaries()
 	return nil
 }
 

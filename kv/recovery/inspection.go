@@ -49,6 +49,8 @@ type Replica struct {
 	// Voters are the nodes that vote in its newest configuration, which is Config in full.
 	Voters []uint64 `json:"voters"`
 	Config []byte   `json:"config"`
+	// Keyspaces names the keyspaces in its state and its log, in order.
+	Keyspaces []string `json:"keyspaces,omitempty"`
 }
 
 // Found is what was read in a stopped node's directory, all of it intact.
@@ -62,7 +64,7 @@ type Found struct {
 }
 
 // Inspect describes a stopped node. The entries that its engine does not have yet are read from the
-// log, to find the last write.
+// log, to find the last write and new keyspaces.
 func Inspect(f *Found, log *wal.Reader) (*Inspection, error) {
 	x := &Inspection{
 		Version: Version, Node: uint64(f.Owner.Node), Cluster: f.Owner.ClusterName, Store: f.Log.Store, Address: f.Address, Sharded: f.Owner.Sharded,
@@ -84,7 +86,7 @@ func Inspect(f *Found, log *wal.Reader) (*Inspection, error) {
 		}
 		r, err := describe(g, &state, &end)
 		if err == nil {
-			err = r.findLastWrite(log)
+			err = r.readUnapplied(log)
 		}
 		if err != nil {
 			return nil, err
@@ -112,6 +114,9 @@ func describe(g *wal.GroupState, state *machine.GroupReport, end *raft.Mark) (*R
 		}
 	}
 	slices.Sort(r.Voters)
+	for _, k := range state.Keyspaces {
+		r.Keyspaces = append(r.Keyspaces, k.Name)
+	}
 	return r, nil
 }
 
@@ -132,22 +137,33 @@ func endOf(log *raft.Restored, applied, term uint64, installed raft.Mark) raft.M
 // readBytes is about how much of the log is in memory at a time.
 const readBytes = 4 << 20
 
-// findLastWrite looks for commands that are newer than the state.
-func (r *Replica) findLastWrite(log *wal.Reader) error {
+// readUnapplied looks at the commands that are newer than the state.
+func (r *Replica) readUnapplied(log *wal.Reader) error {
 	return eachEntry(log, raft.GroupID(r.Group), r.Applied, r.Index, func(entries []raft.Entry) error {
 		for i := range entries {
 			if entries[i].Kind != raft.EntryNormal {
 				continue
 			}
 			// A command that cannot be decoded has no effect and no timestamp.
-			if c, err := machine.DecodeCommand(entries[i].Data); err == nil && c.Time > 0 {
-				if at := time.Unix(0, c.Time).UTC(); at.After(r.LastWrite) {
-					r.LastWrite = at
-				}
+			c, err := machine.DecodeCommand(entries[i].Data)
+			if err != nil {
+				continue
+			}
+			if at := time.Unix(0, c.Time).UTC(); c.Time > 0 && at.After(r.LastWrite) {
+				r.LastWrite = at
+			}
+			if c.Keyspace != nil {
+				r.addKeyspace(string(c.Keyspace.Name))
 			}
 		}
 		return nil
 	})
+}
+
+func (r *Replica) addKeyspace(name string) {
+	if at, found := slices.BinarySearch(r.Keyspaces, name); !found {
+		r.Keyspaces = slices.Insert(r.Keyspaces, at, name)
+	}
 }
 
 // eachEntry calls fn with the entries in (after, last], in batches.

@@ -84,6 +84,8 @@ type Group struct {
 	Found  []uint64 `json:"found,omitempty"`
 	// Epoch is the version of the group's membership from now on.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// Keyspaces names the keyspaces of the replica.
+	Keyspaces []string `json:"keyspaces,omitempty"`
 }
 
 // Empty reports whether no node has data for the group.
@@ -248,6 +250,7 @@ func (d *decision) choose(group uint64) Group {
 	}
 	d.load[out.Node]++
 	out.Index, out.Term, out.Commit, out.LastWrite, out.Voters = best.Index, best.Term, best.Commit, best.LastWrite, best.Voters
+	out.Keyspaces = best.Keyspaces
 	// A configuration that cannot be decoded has no known majority. Apply reads it again.
 	if config, err := confchange.Decode(best.Config); err == nil {
 		out.Epoch = config.Epoch

@@ -185,6 +185,12 @@ func (s *survey) checkReport(r *machine.GroupReport) {
 	s.evidence.Add("engine.bytes", int64(r.Bytes))
 	s.facts = append(s.facts, fmt.Sprintf("%s: replica %s, state of entry %d (term %d, hash %016x), %s keys, %s sessions, %s bytes",
 		groupName(r.Group), replicaName(r.Owner), r.Index, r.Term, r.Hash, style.Count(int64(r.Keys)), style.Count(int64(r.Sessions)), style.Count(int64(r.Bytes))))
+	for _, k := range r.Keyspaces {
+		s.evidence.Add("engine.keyspaces", 1)
+		s.evidence.Add("engine.keyspace-keys", k.Keys)
+		s.facts = append(s.facts, fmt.Sprintf("%s: keyspace %s at revision %d, %s, %s",
+			groupName(r.Group), k.Name, k.Revision, style.CountOf(uint64(k.Keys), "key"), style.CountOf(uint64(k.Leases), "lease")))
+	}
 	if r.Staged > 0 {
 		s.notes = append(s.notes, fmt.Sprintf("%s has %s pairs of an incomplete Raft snapshot", groupName(r.Group), style.Count(int64(r.Staged))))
 	}

@@ -2,8 +2,10 @@ package recovercmd
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -73,7 +75,7 @@ func TestKeyspacesMoveAndAreRecovered(t *testing.T) {
 		"a partition has come in a Raft snapshot")
 
 	out, _ := succeed(t, "inspect", c.data("old", 4))
-	out, _ = succeed(t, "plan", "--cluster", "new", "--accept-empty-partitions", testnode.File(t, "node", out))
+	out, cost := succeed(t, "plan", "--cluster", "new", "--accept-empty-partitions", testnode.File(t, "node", out))
 	var p recovery.Plan
 	require.NoError(t, json.Unmarshal([]byte(out), &p))
 	succeed(t, "apply", "--plan", testnode.File(t, "plan", out), "--accept-data-loss", c.data("old", 4), c.data("new", 4))
@@ -89,9 +91,11 @@ func TestKeyspacesMoveAndAreRecovered(t *testing.T) {
 			continue // It was still arriving.
 		}
 		seen[lost] = true
+		require.Equal(t, !lost, strings.Contains(cost, fmt.Sprintf("  %s (partition %d): WRITES MAY BE LOST", name, partition)), cost)
 		require.Equal(t, contents[name], k.Contents(), "partition %d", partition)
 		k.RequireRaised(3)
 		require.Equal(t, k.Summary().Revision+1, k.Put("k", "new", 0))
 	}
+	require.Contains(t, cost, "not named here starts empty")
 	require.Len(t, seen, 2, "some partitions are lost, and some are not")
 }

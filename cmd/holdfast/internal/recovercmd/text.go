@@ -2,6 +2,7 @@ package recovercmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -58,6 +59,7 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 		streams.Talk("\n%s: ALL DATA IS LOST in %s: no node has a copy. The new cluster starts without this data.",
 			streams.ErrPaint().Bad("warning"), list("partition", "partitions", empty))
 	}
+	printKeyspaces(streams, p, len(empty) > 0)
 	if len(unsure) == 0 {
 		return
 	}
@@ -77,6 +79,29 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 			row(partition, nodes([]uint64{g.Node}), g.Index, written, nodes(g.Voters))
 		}
 	})
+}
+
+// printKeyspaces says what the plan means for each keyspace. Only its own partition knows a
+// keyspace, so those of lost partitions cannot be named.
+func printKeyspaces(streams *style.Streams, p *recovery.Plan, partitionsLost bool) {
+	var lines []string
+	for i := range p.Groups {
+		g := &p.Groups[i]
+		fate := "WRITES MAY BE LOST"
+		if g.Complete {
+			fate = "nothing is lost"
+		}
+		for _, name := range g.Keyspaces {
+			lines = append(lines, fmt.Sprintf("  %s (partition %d): %s", name, g.Group, fate))
+		}
+	}
+	if len(lines) > 0 {
+		slices.Sort(lines)
+		streams.Talk("\nThese keyspaces continue, with higher revisions and without their history:\n%s", strings.Join(lines, "\n"))
+	}
+	if partitionsLost {
+		streams.Talk("Any keyspace of etcd's API that is not named here starts empty, so all its locks are free.")
+	}
 }
 
 // printNext prints how to apply a plan.
