@@ -56,6 +56,8 @@ type Header struct {
 	// the users. Both are missing in version 1 of the format, and if the nodes were too old.
 	TTLs  bool   `json:"ttls,omitempty"`
 	Users *Users `json:"users,omitempty"`
+	// PredatesKeyspaces is set when a backup is read whose format cannot have keyspaces.
+	PredatesKeyspaces bool `json:"-"`
 }
 
 // Users holds the users of a cluster. Every backup has all of them, also an incremental one.

@@ -62,7 +62,8 @@ func newReader(from io.Reader) (*reader, error) {
 	case err != nil:
 		return nil, &DamageError{0, "it is cut off"}
 	}
-	if v := binary.LittleEndian.Uint32(start[len(magic):]); v == 0 || v > version {
+	v := binary.LittleEndian.Uint32(start[len(magic):])
+	if v == 0 || v > version {
 		return nil, fmt.Errorf("the backup has version %d of the format, and this program knows versions up to %d: use a newer program", v, version)
 	}
 	r.crc = crc32.Checksum(start, castagnoli)
@@ -77,6 +78,7 @@ func newReader(from io.Reader) (*reader, error) {
 	if r.header, err = decodeHeader(data); err != nil {
 		return nil, r.damaged("an invalid header (" + err.Error() + ")")
 	}
+	r.header.PredatesKeyspaces = v < keyspacesVersion
 	return r, nil
 }
 

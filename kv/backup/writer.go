@@ -19,6 +19,8 @@ const (
 	// version is the format that is written. Version 2 is the same without keyspaces and the IDs
 	// of leases, and version 1 also lacks TTLs and users.
 	version = 3
+	// keyspacesVersion is the first format with keyspaces.
+	keyspacesVersion = 3
 
 	// blockSize is the size at which a block ends.
 	blockSize = 256 << 10

@@ -191,6 +191,9 @@ func (x *inspection) notes(streams *style.Streams) {
 		if w := (written{Lacks: lacks(f.Header)}); len(w.Lacks) > 0 {
 			streams.Talk("warning: %s is a backup %s", f.Name(), w.lacking())
 		}
+		if f.Header.PredatesKeyspaces {
+			streams.Talk("its format cannot have the keyspaces of etcd's API: if the cluster has any, make a new backup with this program")
+		}
 	}
 }
 
@@ -199,6 +202,11 @@ func (x *inspection) verdict() verdict.Verdict {
 	v := verdict.Verdict{Outcome: verdict.Pass}
 	v.Evidence.Add("backups", int64(len(x.dir.Files)))
 	v.Evidence.Add("keys", int64(x.keys))
+	for _, f := range x.dir.Files {
+		if f.Header.PredatesKeyspaces {
+			v.Evidence.Add("backups-predating-keyspaces", 1)
+		}
+	}
 	if len(x.damage) == 0 {
 		if len(x.dir.Files) == 0 {
 			v.Outcome, v.Reasons = verdict.Vacuous, []string{"there is no backup"}

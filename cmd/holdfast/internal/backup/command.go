@@ -189,7 +189,7 @@ type written struct {
 	Removed []string  `json:"removed,omitempty"`
 	// ClusterID distinguishes clusters with the same name.
 	ClusterID backup.ID `json:"cluster_id,omitzero"`
-	// Lacks names what the backup does not record: "TTLs", "users" or "passwords".
+	// Lacks names what the backup does not record: "TTLs", "users", "passwords" or "keyspaces".
 	Lacks []string `json:"lacks,omitempty"`
 
 	header *backup.Header
@@ -213,6 +213,9 @@ func lacks(h *backup.Header) (missing []string) {
 		missing = append(missing, "users")
 	} else if len(h.Users.OmittedPasswords) > 0 {
 		missing = append(missing, lacksPasswords)
+	}
+	if h.PredatesKeyspaces {
+		missing = append(missing, "keyspaces")
 	}
 	return missing
 }

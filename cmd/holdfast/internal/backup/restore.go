@@ -188,6 +188,9 @@ func (r *restoration) write(ctx context.Context) error {
 	}
 	h := r.from.header()
 	r.streams.Talk("restoring %s, %s%s, of %s", style.CountOf(found.keys, "key"), style.Size(found.bytes), r.result.andKeyspaces(), h.Time.Format(time.RFC3339))
+	if h.PredatesKeyspaces {
+		r.streams.Talk("note: the format of this backup cannot have the keyspaces of etcd's API, so none are restored")
+	}
 	to, err := r.client.Restore(ctx, uint64(h.ID), max(h.Newest(), 1))
 	if r.result.Before = errors.Is(err, client.ErrRestored); r.result.Before {
 		return nil

@@ -37,7 +37,8 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 		Short: "Measure throughput and latency",
 		Long: "Measure a cluster. Without --rate the load is a closed loop: each client sends its next operation when the\n" +
 			"previous one has completed. With --rate, operations are scheduled, and latency counts from the scheduled time.\n\n" +
-			"--record FILE saves every operation for `holdfast check history`; use few keys, so that clients conflict.",
+			"--record FILE saves every operation for `holdfast check history`; use few keys, so that clients conflict.\n\n" +
+			"The load uses Holdfast's own API. To measure a keyspace, use a benchmark for etcd.",
 		Example: "  holdfast bench --clients 256 --ops put --duration 10s\n" +
 			"  holdfast bench --rate 10000 --ops mixed --reads 0.9\n" +
 			"  holdfast bench --ops all --keys 50 --clients 16 --duration 5s --record h.jsonl && holdfast check history h.jsonl",

@@ -58,7 +58,7 @@ func (s accessCommands) accessUser() *cobra.Command {
 		Use:   "user NAME...",
 		Short: "Grant users permission to read or write the keys with a prefix",
 		Long: "Set the permissions of users for all keys that begin with a prefix, and create the users if they are new. Their\n" +
-			"grants for other prefixes are kept, and the permissions add up.\n\n" +
+			"grants for other prefixes are kept, and the permissions add up. The prefix etcd/NAME/ covers a keyspace.\n\n" +
 			"Until the first grant in a cluster, every user with a certificate may use all keys. From then on every user needs a\n" +
 			"grant, so name all active users in the first command.",
 		Example: "  holdfast access user app1 --prefix orders/ --read --write\n  holdfast access user app2 app3 --all-keys --read",

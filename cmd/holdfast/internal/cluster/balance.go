@@ -50,8 +50,9 @@ func (s showCommands) balance() *cobra.Command {
 		Aliases: []string{"ring"},
 		Short:   "Show how evenly partitions are distributed over the nodes",
 		Long: "Show each node's replicas and leaders against its fair share: by weight, with at most one replica of each partition. A\n" +
-			"partition is an equal part of the keyspace, so a node that leads a quarter of the partitions serves a quarter of the\n" +
-			"keys. In the diagram # is the target and | the fair share. Spreading replicas over zones takes precedence over balance.",
+			"partition is an equal part of the keys, so a node that leads a quarter of the partitions serves a quarter of the\n" +
+			"keys. In the diagram # is the target and | the fair share. Spreading replicas over zones takes precedence over balance.\n\n" +
+			"The column KEYSPACE is that share. It leaves out the keyspaces of etcd's API, each of which is in a single partition.",
 		Example: "  holdfast cluster balance\n  holdfast cluster balance -o json",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {

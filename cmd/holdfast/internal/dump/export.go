@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,7 +26,7 @@ func (s *commands) exportCommand() *cobra.Command {
 		Short: "Write all keys as JSON Lines",
 		Long: "Write a consistent snapshot of all keys, in order, as JSON Lines with key, value and version. A key that expires\n" +
 			"also has ttl_ms, and leased if it belongs to a lease. Data that is not UTF-8 is written as {\"base64\":\"...\"}. The keys\n" +
-			"of lock holders and waiters are left out. `holdfast import` reads the output.",
+			"of lock holders and waiters are left out, and so are the keyspaces of etcd's API. `holdfast import` reads the output.",
 		Example: "  holdfast export > all.jsonl\n" +
 			"  holdfast export --prefix user | jq -r .key",
 		Args: exit.Args(0, 0),
@@ -79,6 +80,9 @@ func (s *commands) export(ctx context.Context, cl *client.Client, conn *connect.
 	}
 	progress.End()
 	reportLockKeys(s.streams, locks)
+	if slices.ContainsFunc(snapshot.Parts(), func(p client.SnapshotPart) bool { return p.HasKeyspaces }) {
+		s.streams.Talk("warning: the export leaves out the cluster's keyspaces of etcd's API; `holdfast backup create` includes them")
+	}
 	if ttlUnknown {
 		s.streams.Talk("warning: some nodes are too old to report TTLs, so keys that expire may be exported as permanent; update all nodes and export again")
 	}

@@ -28,7 +28,7 @@ func (s *commands) deleteCommand() *cobra.Command {
 			"With --prefix instead of a key, delete all keys that begin with the prefix, and print their number, which may be 0.\n" +
 			"That is atomic, and fails without deleting anything if there are more than 200,000 keys. With --in-steps, any number\n" +
 			"of keys is deleted, but not atomically; if the command is interrupted, run it again. Below feature level 8, more\n" +
-			"than 127 keys are always deleted in steps. The records of leases and locks are never deleted.",
+			"than 127 keys are always deleted in steps. The records of leases and locks are never deleted." + keyops.WithoutKeyspaces,
 		Example: "  holdfast delete user1\n" +
 			"  holdfast delete user1 user2 user3\n" +
 			"  holdfast delete --prefix session/",

@@ -45,7 +45,7 @@ func (s *commands) scanCommand() *cobra.Command {
 			"exists during the whole scan is listed exactly once. If there are more than --limit keys, a cursor is printed from\n" +
 			"which the scan can resume.\n\n" +
 			"With --sorted the keys are in order, and show one point in time. --reverse, --from, --to, --keys-only and --count\n" +
-			"imply --sorted.",
+			"imply --sorted." + keyops.WithoutKeyspaces,
 		Example: "  holdfast scan --prefix user\n" +
 			"  holdfast scan --prefix order/ --reverse --limit 10\n" +
 			"  holdfast scan --from log/2026-01 --to log/2026-02 --count\n" +
@@ -126,6 +126,9 @@ func (s *commands) scan(ctx context.Context, cl *client.Client, conn *connect.Op
 			}
 			if s.streams.OutTerminal && (cursor != nil || short.streaming) {
 				s.streams.Talk("use --sorted to list all keys in order")
+			}
+			if s.streams.OutTerminal && short.count == 0 {
+				s.streams.Talk("no keys found; the keyspaces of etcd's API are separate: see `holdfast keyspace list`")
 			}
 			return out.end(cursor)
 		}

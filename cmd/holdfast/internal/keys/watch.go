@@ -31,7 +31,7 @@ func (s *commands) watchCommand() *cobra.Command {
 		Short: "Show changes to keys as they happen",
 		Long: "Print each change to the given keys, or to all keys with --prefix, until Ctrl-C. Each line has put or delete, the key\n" +
 			"and the value. The watch survives node failures. If the nodes no longer have all changes, it says so on standard\n" +
-			"error (with -o json, in a reset event) and prints the keys that currently exist; all other keys were deleted.",
+			"error (with -o json, in a reset event) and prints the keys that currently exist; all other keys were deleted." + keyops.WithoutKeyspaces,
 		Example: "  holdfast watch --prefix user\n" +
 			"  holdfast watch --prefix user -o json --resume position    # a later run resumes where this one ends",
 		Args: exit.Args(0, -1),

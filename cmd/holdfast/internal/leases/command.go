@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -51,7 +52,7 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 		Use:   "lease",
 		Short: "List and revoke leases",
 		Long: "List and revoke the leases that keep keys and locks alive. In a secure cluster the commands require the\n" +
-			"certificate of an operator.",
+			"certificate of an operator." + keyops.WithoutKeyspaces,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	for _, sub := range []*cobra.Command{s.list(), s.revoke()} {
@@ -100,7 +101,7 @@ func (s *commands) list() *cobra.Command {
 		Use:   "list",
 		Short: "List leases",
 		Long: "List leases with their TTL, their user and their first key. A lease has one line for each partition in which it is\n" +
-			"used. With -o raw only the ids are printed.",
+			"used. With -o raw only the ids are printed." + keyops.WithoutKeyspaces,
 		Example: "  holdfast lease list\n  holdfast lease list --user app1 --ttl-above 24h",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -128,7 +129,7 @@ func (s *commands) print(all []leaseJSON) error {
 			s.streams.Data("%s", l.ID)
 		}
 	case len(all) == 0:
-		s.streams.Talk("No leases found.")
+		s.streams.Talk("No leases found. Those of keyspaces are separate: see `holdfast keyspace list`.")
 	default:
 		return style.Table(s.streams.Out, "ID\tPARTITION\tTTL\tREMAINING\tUSER\tFIRST KEY", func(row func(cells ...any)) {
 			for _, l := range all {
@@ -147,7 +148,7 @@ func (s *commands) revoke() *cobra.Command {
 		Short: "Revoke leases, and delete their keys",
 		Long: "Revoke leases by their ids, their user or their TTL. Their keys are deleted, and the locks that they hold pass to the\n" +
 			"next waiters at once, possibly before the holders have noticed. `lease list` with the same flags shows what is revoked.\n" +
-			"The command exits with 3 if an id names no lease, after revoking the others.",
+			"The command exits with 3 if an id names no lease, after revoking the others." + keyops.WithoutKeyspaces,
 		Example: "  holdfast lease revoke 9f3c51d2a07be864\n  holdfast lease revoke --user app1",
 	}
 	c.Flags().BoolVar(&all, "all", false, "revoke all leases")
