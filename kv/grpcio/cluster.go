@@ -32,9 +32,9 @@ func NewCluster(loop Loop, backend Backend) *Cluster {
 
 // UsageReporter is implemented by a Backend that measures its keys and its disk.
 type UsageReporter interface {
-	// AddUsage adds the measurements to a status. It is called from any goroutine, and may wait
-	// briefly.
-	AddUsage(ctx context.Context, status *kvpb.NodeStatus)
+	// AddUsage adds the requested measurements to a status. It is called from any goroutine, and
+	// may wait briefly.
+	AddUsage(ctx context.Context, req *kvpb.StatusRequest, status *kvpb.NodeStatus)
 }
 
 // Status implements the Cluster service.
@@ -43,8 +43,8 @@ func (c *Cluster) Status(ctx context.Context, req *kvpb.StatusRequest) (*kvpb.No
 	if err != nil {
 		return nil, err
 	}
-	if backend, ok := c.backend.(UsageReporter); ok && req.GetUsage() {
-		backend.AddUsage(ctx, s)
+	if backend, ok := c.backend.(UsageReporter); ok {
+		backend.AddUsage(ctx, req, s)
 	}
 	return withValidUTF8(s), nil
 }

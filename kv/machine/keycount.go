@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// KeyCount describes the users' keys in the state of one replica.
+// KeyCount describes the users' keys in the state of one replica, without those of keyspaces.
 type KeyCount struct {
 	// Owner is the replica, and Index its applied index. Both are 0 if the group has no state.
 	Owner raft.ReplicaID
@@ -53,17 +53,22 @@ type keyVersion struct {
 	version uint64
 }
 
-func (c *keyCounter) run() error {
+// locate finds the replica's state, and returns its feature level.
+func (c *keyCounter) locate() (level uint64, err error) {
 	value, found, err := c.snapshot.Get(c.keys.outside(kindOwner))
 	if err != nil || !found {
-		return err
+		return 0, err
 	}
 	owner, err := decodeOwnerRecord(value)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	c.count.Owner, c.keys.image = owner.owner, owner.image
-	level, err := c.readPosition()
+	return c.readPosition()
+}
+
+func (c *keyCounter) run() error {
+	level, err := c.locate()
 	if err != nil || c.count.Index == 0 {
 		return err
 	}

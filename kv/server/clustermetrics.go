@@ -124,6 +124,7 @@ func (s *Server) registerNode() {
 	}, func() float64 { return float64(s.engine.(*storage.Pebble).WriteStalls()) })
 	s.registry.MustRegister(
 		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, &problemCollector{server: s},
+		&keyspaceCollector{server: s},
 		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},
 	)
 }

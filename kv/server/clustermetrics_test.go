@@ -96,10 +96,13 @@ func testAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 	c, k := newCluster(t, 2), newKeyring(t)
 	c.tune = func(cfg *Config) {
 		cfg.Partitions, cfg.MetricsAddress, cfg.TLSDir = 2, "127.0.0.1:0", k.of(secure.Node, fmt.Sprint(cfg.Node))
+		cfg.TLSOptional = true
+		withKeyspaces(cfg)
 	}
 	c.start(1, true)
 	c.start(2, true)
 	c.awaitReady(1, 2)
+	etcdPut(t, c.etcdClient(1, "a", nil), putRequest("k", "v"))
 	series := ""
 	eventually(t, func() bool { // a busy node leaves out what takes too long
 		for _, s := range c.servers {
@@ -107,7 +110,8 @@ func testAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 				series += name + "\n"
 			}
 		}
-		return strings.Contains(series, "holdfast_groups_led") && strings.Contains(series, "holdfast_partitions{") && strings.Contains(series, "holdfast_disk_free_bytes")
+		return strings.Contains(series, "holdfast_groups_led") && strings.Contains(series, "holdfast_partitions{") && strings.Contains(series, "holdfast_disk_free_bytes") &&
+			strings.Contains(series, "holdfast_keyspace_keys")
 	})
 	metric := regexp.MustCompile(`\b((?:holdfast|process)_[a-z_]+)(?:\{([^}]*)\})?`)
 	label := regexp.MustCompile(`(\w+)=~?"([^"$]+)"`)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -16,7 +17,7 @@ import (
 
 // startUsage starts measuring the node's keys and disk on demand, until ctx ends.
 func (s *Server) startUsage(ctx context.Context) {
-	s.usage = usage.New(usage.Sources{CountKeys: s.countKeys, MeasureDisk: s.measureDisk})
+	s.usage = usage.New(usage.Sources{CountKeys: s.countKeys, ReadKeyspaces: s.readKeyspaces, MeasureDisk: s.measureDisk})
 	s.running.Go(func() { s.usage.Run(ctx) })
 }
 
@@ -27,6 +28,15 @@ func (s *Server) countKeys(ctx context.Context, partition uint64) (machine.KeyCo
 	}
 	count, err := machine.CountKeys(snapshot, raft.GroupID(partition), func() bool { return ctx.Err() != nil })
 	return count, errors.Join(err, snapshot.Close())
+}
+
+func (s *Server) readKeyspaces(partition uint64) (machine.StoredKeyspaces, error) {
+	snapshot, err := s.engine.Snapshot()
+	if err != nil {
+		return machine.StoredKeyspaces{}, err
+	}
+	stored, err := machine.ReadKeyspaces(snapshot, raft.GroupID(partition))
+	return stored, errors.Join(err, snapshot.Close())
 }
 
 func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
@@ -42,8 +52,16 @@ func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
 }
 
 // AddUsage implements grpcio.UsageReporter.
-func (b *backend) AddUsage(ctx context.Context, status *kvpb.NodeStatus) {
-	b.server.usage.Add(ctx, status)
+func (b *backend) AddUsage(ctx context.Context, req *kvpb.StatusRequest, status *kvpb.NodeStatus) {
+	// The two waits overlap (USAGE-3). They set different fields.
+	var adding sync.WaitGroup
+	if req.GetKeyspaces() {
+		adding.Go(func() { b.server.usage.AddKeyspaces(ctx, status) })
+	}
+	if req.GetUsage() {
+		b.server.usage.Add(ctx, status)
+	}
+	adding.Wait()
 }
 
 // usageTimeout bounds how long KeyTotals waits for another node.

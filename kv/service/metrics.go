@@ -48,10 +48,12 @@ func (m *Metrics) Responses() map[kvpb.Code]prometheus.Metric {
 	return all
 }
 
-// Latencies returns the histograms for reads, writes and transactions. Other requests either wait
-// on purpose or come from background jobs.
+// Latencies returns the histograms for reads, writes and transactions, also of keyspaces. Other
+// requests either wait on purpose or come from background jobs.
 func (m *Metrics) Latencies() (all []prometheus.Metric) {
-	for _, kind := range []kvpb.RequestKind{kvpb.RequestKind_READ, kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN} {
+	for _, kind := range []kvpb.RequestKind{
+		kvpb.RequestKind_READ, kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN, kvpb.RequestKind_KEYSPACE_READ, kvpb.RequestKind_KEYSPACE_WRITE,
+	} {
 		all = append(all, m.latencies[kind].(prometheus.Histogram))
 	}
 	return all

@@ -1,5 +1,5 @@
-// Package usage measures how many keys a node's replicas hold and how full its disk is, and adds up
-// the key counts of a cluster.
+// Package usage measures the keys and keyspaces of a node's replicas and how full its disk is, and
+// adds up the key counts of a cluster.
 //
 // Keys are counted by reading an engine snapshot in the background. Running totals would be always
 // current, but each write would have to read its key first to know whether the key is new. A count
@@ -17,4 +17,6 @@
 //	USAGE-3  A status request waits at most half a second, even if the disk hangs.
 //	USAGE-4  The totals of a cluster include each partition once, and say how many partitions are
 //	         missing. They never include the metadata group.
+//	USAGE-5  Key counts leave out keyspaces, which keep running totals. Those are read on their
+//	         own, so a status has them for its applied indexes even while counting is behind.
 package usage

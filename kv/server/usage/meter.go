@@ -8,10 +8,12 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// Sources are the functions that take the measurements. Both may be slow.
+// Sources are the functions that take the measurements. All may be slow.
 type Sources struct {
 	// CountKeys counts the keys of the node's replica of a partition.
 	CountKeys func(ctx context.Context, partition uint64) (machine.KeyCount, error)
+	// ReadKeyspaces reads the keyspaces of that replica.
+	ReadKeyspaces func(partition uint64) (machine.StoredKeyspaces, error)
 	// MeasureDisk measures the node's data directory.
 	MeasureDisk func() (*kvpb.DiskUsage, error)
 }
@@ -21,6 +23,8 @@ type Meter struct {
 	keys                   *keyMeter
 	disk                   *diskMeter
 	keysWorker, diskWorker *worker
+	keyspaces              *keyspaceMeter
+	keyspacesWorker        *worker
 }
 
 // New returns a Meter, which measures only while Run runs.
@@ -28,6 +32,8 @@ func New(sources Sources) *Meter {
 	return &Meter{
 		keys: newKeyMeter(sources.CountKeys), disk: &diskMeter{measure: sources.MeasureDisk},
 		keysWorker: newWorker(), diskWorker: newWorker(),
+		keyspaces:       &keyspaceMeter{read: sources.ReadKeyspaces, lists: map[replicaID]*kvpb.KeyspaceList{}},
+		keyspacesWorker: newWorker(),
 	}
 }
 
@@ -35,6 +41,7 @@ func New(sources Sources) *Meter {
 func (m *Meter) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { m.diskWorker.run(ctx, m.disk.refresh) })
+	wg.Go(func() { m.keyspacesWorker.run(ctx, m.keyspaces.refresh) })
 	m.keysWorker.run(ctx, m.keys.refresh)
 	wg.Wait()
 }
@@ -42,10 +49,24 @@ func (m *Meter) Run(ctx context.Context) {
 // Add adds the disk usage and the key counts to the node's status, after a brief wait for new
 // measurements.
 func (m *Meter) Add(ctx context.Context, status *kvpb.NodeStatus) {
+	m.keys.setReplicas(status.Groups)
+	await(ctx, m.keysWorker.request(), m.diskWorker.request())
+	m.keys.addTo(status.Groups)
+	status.Disk = m.disk.latest()
+}
+
+// AddKeyspaces is like Add, for the keyspaces.
+func (m *Meter) AddKeyspaces(ctx context.Context, status *kvpb.NodeStatus) {
+	m.keyspaces.setReplicas(status.Groups)
+	await(ctx, m.keyspacesWorker.request())
+	m.keyspaces.addTo(status.Groups)
+}
+
+// await waits for runs of workers, for at most maxWait.
+func await(ctx context.Context, runs ...<-chan struct{}) {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
-	m.keys.setReplicas(status.Groups)
-	for _, done := range []<-chan struct{}{m.keysWorker.request(), m.diskWorker.request()} {
+	for _, done := range runs {
 		if done == nil {
 			continue
 		}
@@ -54,6 +75,4 @@ func (m *Meter) Add(ctx context.Context, status *kvpb.NodeStatus) {
 		case <-ctx.Done():
 		}
 	}
-	m.keys.addTo(status.Groups)
-	status.Disk = m.disk.latest()
 }

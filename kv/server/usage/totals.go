@@ -30,14 +30,30 @@ func (t Totals) Err() error {
 // Newest returns the newest count of each partition among the statuses, some of which may be nil.
 // It ignores replicas that were removed or are still being copied, whose data may be far behind.
 func Newest(statuses []*kvpb.NodeStatus) map[uint64]*kvpb.KeyCount {
-	newest := map[uint64]*kvpb.KeyCount{}
+	return newestOf(statuses, (*kvpb.GroupStatus).GetKeyCount)
+}
+
+// NewestKeyspaces is like Newest, for the keyspaces of each partition.
+func NewestKeyspaces(statuses []*kvpb.NodeStatus) map[uint64]*kvpb.KeyspaceList {
+	return newestOf(statuses, (*kvpb.GroupStatus).GetKeyspaces)
+}
+
+// measurement describes a replica as of an applied index.
+type measurement interface {
+	*kvpb.KeyCount | *kvpb.KeyspaceList
+	GetIndex() uint64
+}
+
+func newestOf[M measurement](statuses []*kvpb.NodeStatus, of func(*kvpb.GroupStatus) M) map[uint64]M {
+	newest := map[uint64]M{}
 	for _, status := range statuses {
 		for _, g := range status.GetGroups() {
-			if g.KeyCount == nil || g.Removed || !isVoter(g) {
+			m := of(g)
+			if m == nil || g.Removed || !isVoter(g) {
 				continue
 			}
-			if other := newest[g.Group]; other == nil || g.KeyCount.Index > other.Index {
-				newest[g.Group] = g.KeyCount
+			if other := newest[g.Group]; other == nil || m.GetIndex() > other.GetIndex() {
+				newest[g.Group] = m
 			}
 		}
 	}
