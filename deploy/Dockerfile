@@ -19,5 +19,5 @@ COPY --from=build /holdfast /holdfast
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 # Clients and other nodes; /metrics, /livez and /readyz with --metrics-addr :7002.
-EXPOSE 7001 7002
+EXPOSE 7001 7002 2379
 ENTRYPOINT ["/holdfast"]

@@ -23,6 +23,11 @@
 #   kubectl create secret generic holdfast-node-1 --from-file certs/node-1     # ca.crt, tls.crt and tls.key; likewise 2 and 3
 #   sed 's/# tls: //' deploy/cluster.yaml | kubectl apply -f -
 #
+# To serve a keyspace to etcd's clients at https://holdfast-client:2379 (docs/etcd.md), remove the marks "etcd:" as
+# well. Without certificates, the port needs --insecure. Each further keyspace needs a port of its own.
+#
+#   sed 's/# tls: //; s/# etcd: //' deploy/cluster.yaml | kubectl apply -f -
+#
 # If you added nodes with a second StatefulSet, named more, as this file once advised, scale that one instead: its ids
 # continue those of this one.
 apiVersion: v1
@@ -47,6 +52,7 @@ spec:
   selector: {app: holdfast}
   ports:
     - {name: grpc, port: 7001}
+    # etcd: - {name: etcd, port: 2379}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -115,6 +121,7 @@ spec:
             # The nodes that create the cluster. The others join it, so this list never changes.
             - --peers=1=holdfast-1.holdfast.$(NAMESPACE).svc:7001,2=holdfast-2.holdfast.$(NAMESPACE).svc:7001,3=holdfast-3.holdfast.$(NAMESPACE).svc:7001
             # tls: - --tls-dir=/tls/node-$(HOLDFAST_ID)
+            # etcd: - --etcd-listen=default=:2379
           env:
             - name: HOLDFAST_ID
               valueFrom:
@@ -129,6 +136,7 @@ spec:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           ports:
             - {name: grpc, containerPort: 7001}
+            # etcd: - {name: etcd, containerPort: 2379}
             # Keep it private: it also serves metrics and profiles.
             - {name: metrics, containerPort: 7002}
           # A later node waits here for the first ones.

@@ -81,6 +81,48 @@ groups:
             A node without space stops serving. Free some, enlarge the disk, or add a node, which takes
             over a share of the data.
 
+      - alert: HoldfastKeyspaceFull
+        expr: max by (job, keyspace) (holdfast_keyspace_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: keyspace {{ $labels.keyspace }} has reached its quota"
+          description: >-
+            Writes that add data fail. Raise the quota with `holdfast keyspace set NAME --quota SIZE`.
+            Writes resume by themselves.
+
+      - alert: HoldfastKeyspaceNearlyFull
+        # The history does not count, because it is compacted to make room.
+        expr: |
+          max by (job, keyspace) (holdfast_keyspace_size_bytes / (holdfast_keyspace_quota_bytes > 0)) >= 0.8
+          unless on (job, keyspace) holdfast_keyspace_full == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: keyspace {{ $labels.keyspace }} uses {{ $value | humanizePercentage }} of its quota"
+          description: >-
+            Find out why it grows, or raise the quota with `holdfast keyspace set NAME --quota SIZE`.
+
+      - alert: HoldfastKeyspaceClosed
+        expr: max by (job, keyspace) (holdfast_keyspace_loading) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the import or restore of keyspace {{ $labels.keyspace }} has not finished"
+          description: >-
+            The keyspace rejects all clients, and backups leave it out. If `holdfast import` or
+            `holdfast backup restore` is not running any more, repeat it.
+
+      - alert: HoldfastKeyspacePortRefuses
+        expr: holdfast_keyspace_ports_refusing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses the clients of keyspace {{ $labels.keyspace }}"
+          description: >-
+            Its --etcd-listen may name the wrong keyspace. `holdfast cluster status` gives the reason.
+            Correct the setting, or confirm it with --etcd-confirm NAME=PORT.
+
       - alert: HoldfastSlowDisk
         # 50 ms are a quarter of the default election timeout.
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(holdfast_job_seconds_bucket{lane="wal"}[5m]))) > 0.05

@@ -64,6 +64,13 @@ const healthy = `
 	holdfast_responses_total{job="holdfast",instance="a",code="OUTCOME_UNKNOWN"} 0+10x200
 	holdfast_insecure{job="holdfast",instance="a"} 0x200
 	holdfast_certificate_expiry_seconds{job="holdfast",instance="a"} 1e9x200
+	holdfast_keyspace_size_bytes{job="holdfast",instance="a",keyspace="pg"} 790x200
+	holdfast_keyspace_quota_bytes{job="holdfast",instance="a",keyspace="pg"} 1000x200
+	holdfast_keyspace_full{job="holdfast",instance="a",keyspace="pg"} 0x200
+	holdfast_keyspace_loading{job="holdfast",instance="a",keyspace="pg"} 0x200
+	holdfast_keyspace_ports_refusing{job="holdfast",instance="a",keyspace="pg"} 0x200
+	holdfast_keyspace_size_bytes{job="holdfast",instance="a",keyspace="unlimited"} 1e9x200
+	holdfast_keyspace_quota_bytes{job="holdfast",instance="a",keyspace="unlimited"} 0x200
 `
 
 // samples returns those of healthy with some series replaced: the line that begins like one of
@@ -123,6 +130,7 @@ func firing(t *testing.T, input string) (minutes [][]string) {
 // MON-1: each alert fires when it should, not earlier, and no other fires with it.
 func TestAlertsFireWhenTheyShould(t *testing.T) {
 	const job = `{job="holdfast",instance="a",`
+	const pg = job + `keyspace="pg"} `
 	tested := map[string]bool{}
 	for _, test := range []struct {
 		name, changes string
@@ -144,6 +152,10 @@ func TestAlertsFireWhenTheyShould(t *testing.T) {
 		{"too few replicas", "holdfast_partitions" + job + `phase="under-replicated"} 0x99 3x19 0x80`, "HoldfastUnderReplicated", 115, 119},
 		{"a disk that fills", "holdfast_disk_free_bytes" + job[:len(job)-1] + "} 500e9x99 500e9-3e9x100", "HoldfastDiskFull", 143, 200},
 		{"a full disk", "holdfast_disk_free_bytes" + job[:len(job)-1] + "} 500e9 40e9x199", "HoldfastDiskFull", 11, 200},
+		{"a keyspace that grows", "holdfast_keyspace_size_bytes" + pg + "790x99 800x100", "HoldfastKeyspaceNearlyFull", 110, 200},
+		{"a full keyspace", "holdfast_keyspace_size_bytes" + pg + "790x99 1000x100\nholdfast_keyspace_full" + pg + "0x99 1x100", "HoldfastKeyspaceFull", 101, 200},
+		{"an interrupted import", "holdfast_keyspace_loading" + pg + "0x99 1x19 0x80", "HoldfastKeyspaceClosed", 115, 119},
+		{"a mistyped keyspace", "holdfast_keyspace_ports_refusing" + pg + "0x99 1x100", "HoldfastKeyspacePortRefuses", 105, 200},
 		{"a slow disk", "holdfast_job_seconds_bucket" + job + `lane="wal",le="0.02"} 0+900x200` + "\nholdfast_job_seconds_bucket" + job + `lane="wal",le="0.04"} 0+900x200`, "HoldfastSlowDisk", 11, 200},
 		{"a stalled node", "holdfast_node_problem" + job + `cause="disk",state="stalled"} 0x99 1x100`, "HoldfastNodeStalled", 101, 200},
 		{"an overloaded node", "holdfast_node_problem" + job + `cause="writes",state="overloaded"} 0x99 1x100`, "HoldfastNodeOverloaded", 105, 200},

@@ -20,6 +20,9 @@ import (
 // tlsMark begins the lines of cluster.yaml that are for encryption only.
 const tlsMark = "# tls: "
 
+// etcdMark begins those that serve a keyspace.
+const etcdMark = "# etcd: "
+
 // decode reads manifests as an API server does with strict field validation: unknown fields, fields
 // that occur twice and values of the wrong type are errors.
 func decode(text string) (objects []runtime.Object, err error) {
@@ -53,6 +56,9 @@ func manifests(t *testing.T) map[string]string {
 		texts[file] = string(content)
 		if strings.Contains(string(content), tlsMark) {
 			texts[file+" with TLS"] = strings.ReplaceAll(string(content), tlsMark, "")
+		}
+		if strings.Contains(string(content), etcdMark) {
+			texts[file+" with a keyspace"] = strings.NewReplacer(tlsMark, "", etcdMark, "").Replace(string(content))
 		}
 	}
 	return texts

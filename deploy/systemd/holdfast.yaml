@@ -15,6 +15,9 @@ server:
   # Without certificates, anyone who reaches the port can read, write and delete everything.
   # `holdfast certs create` makes them. The user holdfast must be able to read the files.
   # tls-dir: /etc/holdfast/tls
+  # Keyspaces for etcd's clients, each on its own port; the same on all nodes. An address that other
+  # machines can reach needs tls-dir.
+  # etcd-listen: [default=0.0.0.0:2379]
   data: /var/lib/holdfast
   # Uncomment it after the first start: then an unmounted disk is never taken for a new node.
   # new: no

@@ -15,6 +15,9 @@ import (
 // tlsMark begins the lines of cluster.yaml that are for encryption only.
 const tlsMark = "# tls: "
 
+// etcdMark begins those that serve a keyspace, which needs encryption.
+const etcdMark = "# etcd: "
+
 // The manifests in deploy/ use existing commands with valid settings. `config show` gets the
 // arguments and variables of each container, as in Kubernetes: for an initial member of the cluster
 // and for a later node, with and without encryption.
@@ -31,6 +34,9 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 		if strings.Contains(string(text), tlsMark) {
 			variants = append(variants, strings.ReplaceAll(string(text), tlsMark, ""))
 		}
+		if strings.Contains(string(text), etcdMark) {
+			variants = append(variants, strings.NewReplacer(tlsMark, "", etcdMark, "").Replace(string(text)))
+		}
 		for _, variant := range variants {
 			for _, args := range containers(t, variant) {
 				for _, id := range []string{"1", "4"} {
@@ -44,7 +50,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, map[string]int{"server": 2, "sim": 1, "backup": 2}, commands)
+	require.Equal(t, map[string]int{"server": 3, "sim": 1, "backup": 2}, commands)
 }
 
 // containers are the arguments of the containers in a manifest.
