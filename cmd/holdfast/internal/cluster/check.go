@@ -43,6 +43,8 @@ type condition struct {
 	Cluster string          `json:"cluster,omitempty"`
 	// Problems lists what to fix, most severe first.
 	Problems []string `json:"problems"`
+	// Warnings are those about keyspaces. They do not change the outcome.
+	Warnings []string `json:"warnings,omitempty"`
 	// summary describes a cluster without problems.
 	summary string
 }
@@ -76,16 +78,27 @@ func (c *condition) sharded(ctx context.Context, m *Mover, reports []nodestatus.
 		c.Problems = append(c.Problems, "no node knows the placement: "+err.Error())
 		return
 	}
-	sum := summarize(p, p.compare(ctx, reports))
+	sum := summarize(p, nodestatus.WithKeyspaces(ctx, p.compare(ctx, reports)))
 	c.Problems = sum.Problems
 	c.summary = fmt.Sprintf("%s, %s", sum.states(), plural.Of(int(sum.Partitions), "partition"))
 	if !sum.Spare {
 		c.summary += ", but if a node fails, some are unavailable until it is back"
 	}
+	c.addKeyspaces(&sum.survey)
+}
+
+func (c *condition) addKeyspaces(s *keyspaceSurvey) {
+	c.Warnings = s.warnings()
+	if len(s.all) > 0 {
+		c.summary += "; " + plural.Of(len(s.all), "keyspace")
+	}
+	if s.missing > 0 {
+		c.summary += "; keyspaces " + s.gap()
+	}
 }
 
 func (c *condition) unsharded(ctx context.Context, reports []nodestatus.Report) {
-	m, err := members(reports)
+	m, err := members(nodestatus.WithKeyspaces(ctx, reports))
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
 		return
@@ -102,6 +115,7 @@ func (c *condition) unsharded(ctx context.Context, reports []nodestatus.Report) 
 	}
 	c.Problems = append(c.Problems, m.Problems...)
 	c.summary = plural.Of(len(m.Members), "member")
+	c.addKeyspaces(&m.survey)
 }
 
 // report prints the line, and returns an error with the matching exit code.
@@ -120,6 +134,9 @@ func (s showCommands) report(c condition) error {
 		text = fmt.Sprintf("PROBLEM: cluster %s: %s", c.Cluster, text)
 	default:
 		text = "UNKNOWN: " + text
+	}
+	for _, warning := range c.Warnings {
+		text += "; warning: " + warning
 	}
 	s.streams.Data("%s", strings.ReplaceAll(text, "\n", " "))
 	return exit.Ended(c.Outcome)

@@ -22,4 +22,6 @@
 //	        History keeps the node's earlier samples for an hour, also across a restart.
 //	CLUS-10 An overview adds three problems to those of CLUS-8: a nearly full disk, a certificate
 //	        that expires soon, and mixed versions. What a node does not report is "unknown", not 0.
+//	CLUS-11 `cluster status`, `check cluster` and an overview have the same problems and warnings
+//	        about keyspaces, in both kinds of clusters. A warning never changes an exit code.
 package cluster

@@ -18,11 +18,12 @@ type Overview struct {
 	// Size counts nodes, partitions and replicas.
 	Size string `json:"size"`
 	// Health describes the fault tolerance of a cluster without problems.
-	Health   string    `json:"health,omitempty"`
-	Problems []Problem `json:"problems"`
-	Warnings []string  `json:"warnings"`
-	Totals   []Total   `json:"totals"`
-	Nodes    []NodeRow `json:"nodes"`
+	Health    string        `json:"health,omitempty"`
+	Problems  []Problem     `json:"problems"`
+	Warnings  []string      `json:"warnings"`
+	Totals    []Total       `json:"totals"`
+	Nodes     []NodeRow     `json:"nodes"`
+	Keyspaces []KeyspaceRow `json:"keyspaces"`
 	// Leaderless and UnderReplicated count partitions. The latter is "unknown" without the driver.
 	Leaderless      int         `json:"leaderless"`
 	UnderReplicated string      `json:"under_replicated"`
@@ -30,6 +31,8 @@ type Overview struct {
 	// Moving is what remains to be moved, and Moves are the partitions that are being copied.
 	Moving string    `json:"moving"`
 	Moves  []MoveRow `json:"moves"`
+
+	survey keyspaceSurvey
 }
 
 // Level is how urgent a state is.
@@ -93,8 +96,9 @@ func (m *Mover) Overview(ctx context.Context) (*Overview, error) {
 	if err != nil {
 		return nil, err
 	}
+	reports = nodestatus.WithUsage(ctx, reports)
 	o := overview(p, summarize(p, reports))
-	o.addResources(p, nodestatus.WithUsage(ctx, reports), time.Now())
+	o.addResources(p, reports, time.Now())
 	return o, nil
 }
 
@@ -102,7 +106,7 @@ func overview(p *Placement, sum *Summary) *Overview {
 	out := &Overview{
 		Cluster: sum.Cluster, Size: sum.size(), Health: sum.health(), Problems: append([]Problem{}, sum.found...),
 		Warnings: append([]string{}, sum.Warnings...), Totals: []Total{}, Nodes: []NodeRow{}, Groups: []GroupCell{}, Moves: []MoveRow{},
-		Moving: unknown, UnderReplicated: unknown,
+		Moving: unknown, UnderReplicated: unknown, Keyspaces: sum.survey.rows(), survey: sum.survey,
 	}
 	if p.known() {
 		out.Moving = cmp.Or(sum.Progress.moving(), "nothing to copy at the moment")

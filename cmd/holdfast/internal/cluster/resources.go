@@ -17,9 +17,9 @@ import (
 
 const (
 	// A disk is nearly full if less than minFreePercent of it is free, as in the alert
-	// HoldfastDiskFull, or less than the minFreeBytes that compactions need.
+	// HoldfastDiskFull, or less than minFreeBytes, which is somewhat above the default reserve.
 	minFreePercent = 5
-	minFreeBytes   = 1 << 30
+	minFreeBytes   = 2 << 30
 	// expiresSoon is the remaining validity at which a certificate is no longer just a warning, as
 	// in the alert HoldfastCertificateEnds.
 	expiresSoon = 30 * 24 * time.Hour
@@ -64,10 +64,11 @@ func (o *Overview) addResources(p *Placement, reports []nodestatus.Report, now t
 	counts := usage.Newest(statuses)
 	for i := range p.Groups {
 		if c := counts[p.Groups[i].Group]; c != nil {
-			o.Groups[i].Contents = fmt.Sprintf("%s, %s", style.CountOf(c.Keys, "key"), style.Size(c.Bytes))
+			keys, bytes := o.survey.contents(p.Groups[i].Group)
+			o.Groups[i].Contents = fmt.Sprintf("%s, %s", style.CountOf(c.Keys+keys, "key"), style.Size(c.Bytes+bytes))
 		}
 	}
-	o.Totals = append(keyTotals(usage.Sum(statuses, int(p.Partitions)), int(p.Partitions)), diskTotals(statuses, len(o.Nodes))...)
+	o.Totals = append(keyTotals(usage.Sum(statuses, int(p.Partitions)), &o.survey, int(p.Partitions)), diskTotals(statuses, len(o.Nodes))...)
 
 	o.Problems = append(o.Problems, slices.Concat(fullDisks(statuses), expiringCertificates(statuses, now), mixedVersions(statuses))...)
 	if len(o.Problems) > 0 {
@@ -102,10 +103,17 @@ func resourcesOf(s *kvpb.NodeStatus, now time.Time) Resources {
 	return r
 }
 
-// keyTotals describes the keys of a cluster. Totals that lack partitions say so.
-func keyTotals(t usage.Totals, partitions int) []Total {
+// keyTotals describes the keys of a cluster, including those of keyspaces. Totals that lack
+// partitions say so.
+func keyTotals(t usage.Totals, keyspaces *keyspaceSurvey, partitions int) []Total {
+	keyspaceKeys, keyspaceBytes := keyspaces.contents(allPartitions)
+	t.Keys += keyspaceKeys
+	t.Bytes += keyspaceBytes
 	keys := Total{"Keys", Reading{style.Count(int64(t.Keys)), LevelOK}, style.Count(int64(t.Expiring)) + " with a TTL or lease"}
 	size := Total{"Data size", Reading{style.Size(t.Bytes), LevelOK}, "keys and values, one replica"}
+	if len(keyspaces.all) > 0 {
+		keys.Note = style.Count(int64(keyspaceKeys)) + " in keyspaces; of the rest, " + keys.Note
+	}
 	switch {
 	case t.Missing == partitions:
 		keys.Text, size.Text = unknown, unknown
@@ -113,6 +121,11 @@ func keyTotals(t usage.Totals, partitions int) []Total {
 	case t.Missing > 0:
 		keys.Text, size.Text = "≥ "+keys.Text, "≥ "+size.Text
 		keys.Note = fmt.Sprintf("unknown for %d of %d partitions", t.Missing, partitions)
+		size.Note = keys.Note
+	case keyspaces.missing > 0:
+		keys.Text = "≥ " + keys.Text
+		size.Text = "≥ " + size.Text
+		keys.Note = "keyspaces " + keyspaces.gap()
 		size.Note = keys.Note
 	case t.Age >= notableAge:
 		keys.Note += "; counted " + roughly(uint64(t.Age.Milliseconds())) + " ago"
@@ -165,7 +178,7 @@ func fullDisks(statuses []*kvpb.NodeStatus) (problems []Problem) {
 		if diskLevel(s.Disk) == LevelBad {
 			problems = append(problems, Problem{
 				fmt.Sprintf("the disk of node %d is nearly full: %s free", s.Node, sizes(s.Disk.Free, s.Disk.Size)),
-				"free some space, enlarge the disk, or add a node with `holdfast server --join`; a node stops when its disk is full",
+				"free some space, enlarge the disk, or add a node with `holdfast server --join`; writes that add data are rejected before it is full",
 			})
 		}
 	}

@@ -32,11 +32,14 @@ type Members struct {
 	Settled bool `json:"settled"`
 	// Problems lists what to fix, apart from the states of the members.
 	Problems []string `json:"problems,omitempty"`
-	// Warnings lists slow nodes and security problems.
+	// Warnings lists what does not keep the cluster from working, such as slow nodes.
 	Warnings []string `json:"warnings,omitempty"`
 	// TransferringTo is the node that leadership is being transferred to.
-	TransferringTo uint64   `json:"transferring_to,omitempty"`
-	Members        []Member `json:"members"`
+	TransferringTo uint64     `json:"transferring_to,omitempty"`
+	Members        []Member   `json:"members"`
+	Keyspaces      []Keyspace `json:"keyspaces,omitempty"`
+
+	survey keyspaceSurvey
 }
 
 // Member is a node in the leader's configuration, or a node that responded but is not in it.
@@ -62,7 +65,7 @@ func (s showCommands) status() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show cluster health, problems first",
-		Long: "Show problems, nodes, partitions and the progress of rebalancing. `cluster nodes` and `cluster partitions` have the\n" +
+		Long: "Show problems, nodes, partitions, keyspaces and rebalancing. `cluster nodes` and `cluster partitions` have the\n" +
 			"details. For an unsharded cluster, show its members. Exits with 4 if there is no leader (of the metadata group, or of\n" +
 			"the unsharded cluster)." + nodestatus.WhichCommand,
 		Example: "  holdfast cluster status\n  holdfast cluster status -o json",
@@ -74,11 +77,11 @@ func (s showCommands) status() *cobra.Command {
 			if slices.ContainsFunc(reports, func(r nodestatus.Report) bool { return r.Status.GetSharded() }) {
 				return s.summary(ctx, reports)
 			}
-			m, err := members(reports)
+			m, err := members(nodestatus.WithKeyspaces(ctx, reports))
 			if err != nil {
 				return err
 			}
-			m.Warnings = nodestatus.Warnings(reports, time.Now())
+			m.Warnings = append(nodestatus.Warnings(reports, time.Now()), m.survey.warnings()...)
 			return s.show(m, m.print, !s.exitCode || m.healthy() && len(nodestatus.FindLagging(ctx, reports)) == 0)
 		},
 	}
@@ -104,6 +107,9 @@ func members(reports []nodestatus.Report) (*Members, error) {
 	if restoring(reports) {
 		m.Problems = append(m.Problems, unfinishedRestore)
 	}
+	m.survey = surveyKeyspaces(reports, 1)
+	m.Keyspaces = m.survey.all
+	m.Problems = append(m.Problems, texts(m.survey.problems())...)
 	return m, nil
 }
 
@@ -285,6 +291,9 @@ func (m *Members) print(w io.Writer) error {
 		change += fmt.Sprintf("; transferring leadership to node %d", m.TransferringTo)
 	}
 	_, err = fmt.Fprintf(w, "cluster %s, term %d, configuration %d (%s)\n", m.Cluster, m.Term, m.ConfigIndex, change)
+	if line := m.survey.line(); line != "" && err == nil {
+		_, err = fmt.Fprintf(w, "keyspaces: %s\n", line)
+	}
 	for _, problem := range m.Problems {
 		if err == nil {
 			_, err = fmt.Fprintf(w, "problem: %s\n", problem)

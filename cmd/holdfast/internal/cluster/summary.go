@@ -27,13 +27,16 @@ type Summary struct {
 	Problems []string `json:"problems"`
 	// found has the same problems together with their fixes.
 	found []Problem
-	// Warnings lists slow nodes and security problems, which do not keep the cluster from working.
+	// Warnings lists what does not keep the cluster from working, such as slow nodes.
 	Warnings []string `json:"warnings,omitempty"`
 	// Spare is set if any one node can stop without a partition becoming unavailable.
-	Spare    bool         `json:"spare"`
-	Progress Progress     `json:"progress"`
-	Metadata *PlacedGroup `json:"metadata,omitempty"`
-	Nodes    []PlacedNode `json:"nodes"`
+	Spare     bool         `json:"spare"`
+	Progress  Progress     `json:"progress"`
+	Metadata  *PlacedGroup `json:"metadata,omitempty"`
+	Nodes     []PlacedNode `json:"nodes"`
+	Keyspaces []Keyspace   `json:"keyspaces,omitempty"`
+
+	survey keyspaceSurvey
 }
 
 // summarize combines the reports of the driver and of the nodes.
@@ -59,9 +62,13 @@ func summarize(p *Placement, reports []nodestatus.Report) *Summary {
 	}
 	out.found = append(out.found, stalledOrOverloaded(reports)...)
 	out.found = append(out.found, problems...)
+	// The problems of keyspaces do not make it unsafe to stop a node.
+	out.Spare = len(out.found) == 0 && p.spare()
+	out.survey = surveyKeyspaces(reports, int(p.Partitions))
+	out.Keyspaces = out.survey.all
+	out.found = append(out.found, out.survey.problems()...)
 	out.Problems = texts(out.found)
-	out.Warnings = nodestatus.Warnings(reports, time.Now())
-	out.Spare = len(out.Problems) == 0 && p.spare()
+	out.Warnings = append(nodestatus.Warnings(reports, time.Now()), out.survey.warnings()...)
 	return out
 }
 
@@ -89,7 +96,7 @@ func (s showCommands) summary(ctx context.Context, reports []nodestatus.Report) 
 	if err != nil {
 		return err
 	}
-	sum := summarize(p, p.compare(ctx, reports))
+	sum := summarize(p, nodestatus.WithKeyspaces(ctx, p.compare(ctx, reports)))
 	err = s.show(sum, sum.print, len(sum.Problems) == 0 || !p.known())
 	if err == nil && !p.known() {
 		return exit.With(exit.NotApplied, errors.New("the metadata group has no leader"),
@@ -117,6 +124,9 @@ func (s *Summary) print(w io.Writer) error {
 			fmt.Fprintf(&text, "moving      %s\n", moving)
 		}
 	}
+	if line := s.survey.line(); line != "" {
+		fmt.Fprintf(&text, "keyspaces   %s\n", line)
+	}
 	if m := s.Metadata; m != nil {
 		fmt.Fprintf(&text, "metadata    nodes %s", list(m.Wanted))
 		if m.Leader != 0 {
@@ -141,12 +151,12 @@ func (s *Summary) size() string {
 // has problems.
 func (s *Summary) health() string {
 	switch {
+	case len(s.Problems) > 0:
+		return ""
 	case s.Spare:
 		return "ok: any one node can fail"
-	case len(s.Problems) == 0:
-		return "ok, but if a node fails, some partitions are unavailable until it is back"
 	}
-	return ""
+	return "ok, but if a node fails, some partitions are unavailable until it is back"
 }
 
 func (s *Summary) inService() (n int) {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -89,6 +90,9 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	b.Await(chromium.Contains("totals", "'Keys200 with a TTL or leaseData size130 B'"))
 	b.Await("document.querySelectorAll('#partitions li:first-child .replica').length === 3 && !!document.querySelector('#partitions .leader')")
 	b.Await(`/Node 3: \d/.test(document.getElementById('requests-chart').textContent)`)
+	require.Equal(t, false, b.Eval("document.getElementById('keyspaces').checkVisibility()"))
+	testnode.Keyspace{T: t, Client: s, Name: "orders"}.Put("k", "value", 0)
+	b.Await(chromium.Contains("keyspaces", "'ordersok106 B'"))
 
 	killThird()
 	// Which words depends on whether the others have a leader to say it.
@@ -96,7 +100,7 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	open(b, server.URL) // the history is in the console, not in the page
 	b.Await(chromium.Contains("requests-chart", "'Node 3: no data'"))
 	b.Await(`!!document.querySelector('#partitions [title="node 3: down or behind"]')`)
-	b.Await(chromium.Contains("totals", "'Keys20'"))
+	b.Await(chromium.Contains("totals", "'Keys211 in keyspaces'"))
 	require.Regexp(t, `Node 3: \d`, strings.Join(sweep(b, "requests-chart"), "\n"))
 	require.Equal(t, true, b.Eval("document.documentElement.scrollWidth <= innerWidth"))
 }

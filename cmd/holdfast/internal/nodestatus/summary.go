@@ -45,6 +45,15 @@ type Node struct {
 	Unreachable int     `json:"unreachable,omitempty"`
 	Behind      int     `json:"behind,omitempty"`
 	Groups      []Group `json:"groups,omitempty"`
+	// EtcdPorts are the addresses at which the node serves keyspaces.
+	EtcdPorts []EtcdPort `json:"etcd_ports,omitempty"`
+}
+
+// EtcdPort is an address for etcd's clients (see kvpb.EtcdPort).
+type EtcdPort struct {
+	Keyspace string `json:"keyspace"`
+	URL      string `json:"url"`
+	Refusal  string `json:"refusal,omitempty"`
 }
 
 // Group is a node's replica of one Raft group.
@@ -80,6 +89,9 @@ func (r Report) Summary() Node {
 	n.Sharded, n.TableVersion, n.Refused = s.Sharded, s.TableVersion, RejectionText(s.Refused)
 	n.Problems = Problems(s)
 	n.Level, n.MaxLevel = s.Level, s.MaxLevel
+	for _, p := range s.EtcdPorts {
+		n.EtcdPorts = append(n.EtcdPorts, EtcdPort{Keyspace: p.Keyspace, URL: p.Url, Refusal: p.Refusal})
+	}
 	for _, l := range r.Lagging {
 		if l.Silent {
 			n.Unreachable++

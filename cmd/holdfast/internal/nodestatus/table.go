@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -77,7 +78,7 @@ func (n *Node) Holdings() (leads, replicas int, metadata string) {
 // leaderRole is the role of a leader in a node's status.
 const leaderRole = "leader"
 
-// state returns one word for the state of a node that responded, and the reason for that state.
+// state returns one word for the state of a node that responded, and a note, such as its reason.
 func (n *Node) state() (state, why string) {
 	switch {
 	case n.Failure != "":
@@ -95,5 +96,22 @@ func (n *Node) state() (state, why string) {
 	case n.Behind > 0:
 		return "behind", "catching up"
 	}
-	return "up", ""
+	return "up", n.keyspaces()
+}
+
+// keyspaces names the keyspaces for which the node has ports, or returns "".
+func (n *Node) keyspaces() string {
+	var names []string
+	for _, p := range n.EtcdPorts {
+		name := p.Keyspace
+		if p.Refusal != "" {
+			name += " (refuses clients)"
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return "keyspaces: " + strings.Join(slices.Compact(names), ", ")
 }

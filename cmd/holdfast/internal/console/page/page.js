@@ -76,6 +76,12 @@ function nodeRow(n) {
   return make('tr', '', ...cells);
 }
 
+/** @param {KeyspaceRow} k */
+function keyspaceRow(k) {
+  const figures = [k.keys, k.leases, k.size, k.history, k.quota, k.partition].map((figure) => make('td', 'n', figure));
+  return make('tr', '', heading('row', k.name), make('td', `badge ${k.state.level}`, k.state.text), ...figures, make('td', '', k.served_by || '–'));
+}
+
 /** @param {MoveRow} m */
 function moveRow(m) {
   return make('tr', '', heading('row', m.name), make('td', '', m.holds), make('td', '', m.wanted), make('td', '', m.transferred));
@@ -88,6 +94,8 @@ function showState(s) {
   showProblems(s);
   fill('totals', [...s.totals, requestRate()], (totals) => totals.map(total));
   fill('nodes', [s.nodes, recent.nodes.map((n) => n.disk)], () => s.nodes.map(nodeRow));
+  fill('keyspaces', s.keyspaces, (keyspaces) => keyspaces.map(keyspaceRow));
+  $('keyspaces-section').hidden = !s.keyspaces.length;
   showPartitions(s);
   fillText('moving', s.moving);
   fill('moves', s.moves, (moves) => moves.map(moveRow));

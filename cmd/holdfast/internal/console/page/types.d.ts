@@ -11,13 +11,17 @@ interface NodeRow {
   version: Reading; disk_used: Reading; disk_free: Reading; certificate: Reading;
 }
 
+interface KeyspaceRow {
+  name: string; state: Reading; keys: string; leases: string; size: string; history: string; quota: string; partition: number; served_by: string;
+}
+
 interface ReplicaCell { node: number; role: 'leader' | 'follower' | 'behind' | 'planned' }
 interface GroupCell { name: string; leader: number; phase: string; level: Level; contents: string; replicas: ReplicaCell[] }
 interface MoveRow { name: string; holds: string; wanted: string; transferred: string }
 
 interface Overview {
   cluster: string; size: string; health?: string; problems: Problem[]; warnings: string[]; totals: Total[]; nodes: NodeRow[];
-  leaderless: number; under_replicated: string; groups: GroupCell[]; moving: string; moves: MoveRow[];
+  keyspaces: KeyspaceRow[]; leaderless: number; under_replicated: string; groups: GroupCell[]; moving: string; moves: MoveRow[];
 }
 
 interface Point {
