@@ -50,9 +50,12 @@ func (p *Plan) drawUpgrade(s *rand.Rand) {
 // the new level meets data that the old level has written.
 func (u *Upgrade) drawFrom(s *rand.Rand, healAt time.Duration) {
 	u.From = Pick[uint64](s, feature.LevelClusterID, feature.LevelRestore, feature.LevelLeases, feature.LevelLeases,
-		feature.LevelTxn, feature.LevelTxn, feature.LevelExpiry, feature.MaxLevel-1)
+		feature.LevelTxn, feature.LevelTxn, feature.LevelExpiry, feature.LevelBounds)
 	if s.IntN(2) == 0 {
 		u.RaiseAt = healAt/4 + u.RaiseAt/2
+	}
+	if u.From == feature.LevelBounds {
+		u.From = Pick[uint64](s, feature.LevelBounds, feature.MaxLevel-1)
 	}
 }
 
