@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
@@ -193,8 +194,44 @@ func (x *Execution) whyNotAttached(ctx context.Context, l *lease) error {
 	return cmp.Or[error](x.checkParts(ctx, l.id, [][]byte{l.key()}), errTooManyLeases)
 }
 
-// checkParts returns errNoLease if a lease has ended in the partition of one of the keys. Only a
-// renewal can find that out, so it is for calls that have already failed.
+// maxParallelProbes bounds the probes that one call has in progress.
+const maxParallelProbes = 16
+
+// checkParts returns errNoLease if a lease has ended in the partition of one of the keys. That takes
+// a log entry in each, so it is for calls that have already failed.
 func (x *Execution) checkParts(ctx context.Context, id uint64, keys [][]byte) error {
-	return notApplied(ctx, x.renew(ctx, id, keys))
+	for some := range slices.Chunk(keys, maxParallelProbes) {
+		errs := make([]error, len(some))
+		var probes sync.WaitGroup
+		for i, key := range some {
+			probes.Go(func() { errs[i] = x.probePart(ctx, id, key) })
+		}
+		probes.Wait()
+		if slices.Contains(errs, errLeaseRemains) {
+			return x.ended(ctx, id)
+		}
+		if err := cmp.Or(errs...); err != nil {
+			return notApplied(ctx, err)
+		}
+	}
+	return nil
+}
+
+// probePart returns errLeaseRemains if a lease has ended in the partition of a key. No operation
+// only reads a lease, and a renewal would extend it. The probe is therefore a batch that always
+// fails: at the put if the lease has ended, and otherwise at the increment, which finds a text.
+func (x *Execution) probePart(ctx context.Context, id uint64, key []byte) error {
+	layout, err := x.Client.Layout(ctx)
+	if err != nil {
+		return err
+	}
+	probe := layout.Near(append(recordKey(id), "/probe"...), key)
+	res, err := x.Client.Batch(ctx, []core.Item{
+		{Kind: core.Put, Key: probe, Value: []byte("text"), Lease: id},
+		{Kind: core.Increment, Key: probe, Delta: 1},
+	})
+	if err == nil && !res.Items[1].Found {
+		return errLeaseRemains
+	}
+	return err
 }
