@@ -196,7 +196,7 @@ func (Load_Step) EnumDescriptor() ([]byte, []int) {
 	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// Command changes a keyspace. It has exactly one of its fields.
+// Command changes a keyspace. It has exactly one of its fields, or both settings.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// renew has the IDs of the leases to renew. It must keep the number 1 (keyspace.IsRenewal).
@@ -209,7 +209,11 @@ type Command struct {
 	Announce *Member `protobuf:"bytes,6,opt,name=announce,proto3" json:"announce,omitempty"`
 	Load     *Load   `protobuf:"bytes,7,opt,name=load,proto3" json:"load,omitempty"`
 	// drop deletes all keys and leases, and the history.
-	Drop          bool `protobuf:"varint,8,opt,name=drop,proto3" json:"drop,omitempty"`
+	Drop bool `protobuf:"varint,8,opt,name=drop,proto3" json:"drop,omitempty"`
+	// quota and retention_ms change the settings, from feature level 9 on. 0 turns a setting off.
+	// They must keep their numbers (keyspace.ChangesSettings).
+	Quota         *int64 `protobuf:"varint,9,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
+	RetentionMs   *int64 `protobuf:"varint,10,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -300,6 +304,20 @@ func (x *Command) GetDrop() bool {
 	return false
 }
 
+func (x *Command) GetQuota() int64 {
+	if x != nil && x.Quota != nil {
+		return *x.Quota
+	}
+	return 0
+}
+
+func (x *Command) GetRetentionMs() int64 {
+	if x != nil && x.RetentionMs != nil {
+		return *x.RetentionMs
+	}
+	return 0
+}
+
 // Load is a step in filling a keyspace from a backup or from a dump of etcd. The keyspace serves no
 // clients from the first step to the last.
 type Load struct {
@@ -363,13 +381,17 @@ func (x *Load) GetRecords() []*Record {
 	return nil
 }
 
-// Record is an entry of a backup, without the name of its keyspace. It has one of its fields.
+// Record is an entry of a backup, without the name of its keyspace. It has one of the fields 1
+// to 3.
 type Record struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision of the keyspace.
-	Revision      int64              `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Lease         *LeaseGrantRequest `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
-	Kv            *KeyValue          `protobuf:"bytes,3,opt,name=kv,proto3" json:"kv,omitempty"`
+	Revision int64              `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Lease    *LeaseGrantRequest `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
+	Kv       *KeyValue          `protobuf:"bytes,3,opt,name=kv,proto3" json:"kv,omitempty"`
+	// quota and retention_ms accompany the revision of a keyspace whose settings were ever changed.
+	Quota         *int64 `protobuf:"varint,4,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
+	RetentionMs   *int64 `protobuf:"varint,5,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -423,6 +445,20 @@ func (x *Record) GetKv() *KeyValue {
 		return x.Kv
 	}
 	return nil
+}
+
+func (x *Record) GetQuota() int64 {
+	if x != nil && x.Quota != nil {
+		return *x.Quota
+	}
+	return 0
+}
+
+func (x *Record) GetRetentionMs() int64 {
+	if x != nil && x.RetentionMs != nil {
+		return *x.RetentionMs
+	}
+	return 0
 }
 
 // Query reads a keyspace. It has at most one of the fields 1 to 7, and without any it only returns
@@ -1007,7 +1043,7 @@ var File_kv_etcdpb_keyspace_proto protoreflect.FileDescriptor
 
 const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\n" +
-	"\x18kv/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x13kv/etcdpb/api.proto\"\xe2\x02\n" +
+	"\x18kv/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x13kv/etcdpb/api.proto\"\xc0\x03\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05renew\x18\x01 \x03(\x06R\x05renew\x12(\n" +
 	"\x02op\x18\x02 \x01(\v2\x18.holdfast.etcd.RequestOpR\x02op\x12:\n" +
@@ -1016,7 +1052,12 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x06revoke\x18\x05 \x01(\v2\x1b.holdfast.etcd.LeaseRequestR\x06revoke\x121\n" +
 	"\bannounce\x18\x06 \x01(\v2\x15.holdfast.etcd.MemberR\bannounce\x12'\n" +
 	"\x04load\x18\a \x01(\v2\x13.holdfast.etcd.LoadR\x04load\x12\x12\n" +
-	"\x04drop\x18\b \x01(\bR\x04drop\"\xaa\x01\n" +
+	"\x04drop\x18\b \x01(\bR\x04drop\x12\x19\n" +
+	"\x05quota\x18\t \x01(\x03H\x00R\x05quota\x88\x01\x01\x12&\n" +
+	"\fretention_ms\x18\n" +
+	" \x01(\x03H\x01R\vretentionMs\x88\x01\x01B\b\n" +
+	"\x06_quotaB\x0f\n" +
+	"\r_retention_ms\"\xaa\x01\n" +
 	"\x04Load\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12,\n" +
 	"\x04step\x18\x02 \x01(\x0e2\x18.holdfast.etcd.Load.StepR\x04step\x12/\n" +
@@ -1026,11 +1067,15 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x05BEGIN\x10\x01\x12\v\n" +
 	"\aREPLACE\x10\x02\x12\n" +
 	"\n" +
-	"\x06FINISH\x10\x03\"\x85\x01\n" +
+	"\x06FINISH\x10\x03\"\xe3\x01\n" +
 	"\x06Record\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x126\n" +
 	"\x05lease\x18\x02 \x01(\v2 .holdfast.etcd.LeaseGrantRequestR\x05lease\x12'\n" +
-	"\x02kv\x18\x03 \x01(\v2\x17.holdfast.etcd.KeyValueR\x02kv\"\xba\x02\n" +
+	"\x02kv\x18\x03 \x01(\v2\x17.holdfast.etcd.KeyValueR\x02kv\x12\x19\n" +
+	"\x05quota\x18\x04 \x01(\x03H\x00R\x05quota\x88\x01\x01\x12&\n" +
+	"\fretention_ms\x18\x05 \x01(\x03H\x01R\vretentionMs\x88\x01\x01B\b\n" +
+	"\x06_quotaB\x0f\n" +
+	"\r_retention_ms\"\xba\x02\n" +
 	"\x05Query\x12/\n" +
 	"\x04page\x18\x01 \x01(\v2\x1b.holdfast.etcd.RangeRequestR\x04page\x12+\n" +
 	"\x03txn\x18\x02 \x01(\v2\x19.holdfast.etcd.TxnRequestR\x03txn\x127\n" +
@@ -1188,6 +1233,8 @@ func file_kv_etcdpb_keyspace_proto_init() {
 		return
 	}
 	file_kv_etcdpb_api_proto_init()
+	file_kv_etcdpb_keyspace_proto_msgTypes[0].OneofWrappers = []any{}
+	file_kv_etcdpb_keyspace_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

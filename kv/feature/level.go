@@ -26,7 +26,8 @@ const (
 	LevelDeletion = 8
 	// LevelKeyspaces adds the keyspaces of etcd's API. It is the same level as LevelDeletion.
 	LevelKeyspaces = 8
-	// LevelQuotas gives a keyspace a quota and a retention time for its history.
+	// LevelQuotas gives a keyspace a quota and a retention time for its history. It also keeps
+	// deleted keys apart from the others, and lets a watch start right after a drop.
 	LevelQuotas = 9
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelQuotas

@@ -22,6 +22,8 @@ const (
 	maxTxnOps, maxNesting = 128, 15
 	// A page ends after about pageRecords records, or pageBytes of keys and values.
 	pageRecords, pageBytes = 8192, 1 << 20
+	// historyPageBytes is the size of the changes that a page may pass over.
+	historyPageBytes = 16 * pageBytes
 )
 
 // Limits bound the work of requests, and the size of keyspaces (ETCD-6). They affect the results of

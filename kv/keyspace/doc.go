@@ -11,11 +11,15 @@
 // A key's head holds its revisions, its version and its lease, but not its value. That is stored
 // once, in the change that wrote it, which the head points to. Changes are sorted by revision, so a
 // watch reads them with one scan. A replaced head is kept under the key and the revision that
-// replaced it, so a read in the past takes one seek. A deleted key keeps a head, its tombstone.
+// replaced it, so a read in the past takes one seek. A deleted key keeps a head, its tombstone,
+// which is buried: it is kept apart, where only watches and reads in the past look for it.
 //
 // Compaction only moves the compacted revision, below which reads and new watches fail. A little
 // later the horizon follows, and sweeps delete the records below it. In between, a watch that is
 // just behind can still catch up.
+//
+// A keyspace is upgraded when its partition reaches feature.LevelQuotas. Until then it writes exactly
+// what older programs do: it has no settings, buries nothing, and ETCD-8 to ETCD-11 do not hold.
 //
 // # Invariants
 //
@@ -23,7 +27,7 @@
 //	        most once. The revision is stored together with the changes, and never decreases.
 //	ETCD-2  A request that fails changes nothing. Results do not depend on where batches end.
 //	ETCD-3  A read at a revision that is not compacted sees the keys as they were then. All changes
-//	        from the horizon on can be read, with the values that they replaced.
+//	        from the horizon on can be read, and those after it with the values that they replaced.
 //	ETCD-4  A lease ends only when it is revoked, or a TTL of lease time after its last renewal. Its
 //	        keys are deleted in one revision, by the same entry.
 //	ETCD-5  Sweeps delete at least as many changes as are made meanwhile, and a keyspace compacts
@@ -32,4 +36,12 @@
 //	        the records that the request examines and changes, whatever else is in its batch.
 //	ETCD-7  After a restore or a recovery, the revisions of every keyspace exceed those of the old
 //	        cluster, and all older ones are compacted.
+//	ETCD-8  Keys that earlier requests have deleted add no work to a range or a comparison at the
+//	        current revision.
+//	ETCD-9  Puts and new leases are rejected exactly while the keys and the history reach the quota.
+//	        That ends by itself if the keys alone are below it.
+//	ETCD-10 The retention time compacts a revision no sooner than that long after the next one was
+//	        written, and about an eighth later at most. The limits on size take precedence.
+//	ETCD-11 A watch can start at the current revision. One that spans a drop or a load ends as
+//	        compacted.
 package keyspace

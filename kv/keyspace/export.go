@@ -33,7 +33,7 @@ func IsKey(exported []byte) bool {
 // loaded, and those to which nothing was ever written.
 func (s *Set) Names() (names []string) {
 	for _, k := range s.all {
-		if k.load == 0 && (k.revision > 1 || k.leases > 0) {
+		if k.load == 0 && (k.revision > 1 || k.leases > 0 || k.configured != 0) {
 			names = append(names, k.name)
 		}
 	}
@@ -88,9 +88,13 @@ func Export(snapshot env.Reader, prefix []byte, names []string, after []byte, li
 func exportedRecord(key string, value []byte) (r *etcdpb.Record, h head, err error) {
 	switch key[:1] {
 	case kindState:
-		var s state
-		err = decodeNumbers(key, value, s.fields())
-		return &etcdpb.Record{Revision: s.revision}, h, err
+		s, err := decodeState(value)
+		r = &etcdpb.Record{Revision: s.revision}
+		if s.configured != 0 {
+			r.Quota = &s.quota
+			r.RetentionMs = &s.retention
+		}
+		return r, h, err
 	case kindLease:
 		var l lease
 		err = decodeNumbers(key, value, l.fields())

@@ -16,6 +16,14 @@ func (s *state) firstWatchable() int64 { return max(s.compacted, s.horizon) }
 // sweeping reports whether there are changes below the horizon that no sweep has passed.
 func (s *state) sweeping() bool { return s.swept.revision < s.horizon }
 
+// releasing reports whether the changes at the horizon may still have their previous values.
+func (s *state) releasing() bool {
+	return s.upgraded && s.horizon > 0 && max(s.swept.revision, s.released.revision) <= s.horizon
+}
+
+// compacting reports whether an earlier compaction is still to take effect.
+func (s *state) compacting() bool { return s.horizonAt != never || s.sweeping() || s.releasing() }
+
 func (k *space) compact(revision int64, now Now) error {
 	switch {
 	case revision <= k.compacted:
@@ -23,10 +31,16 @@ func (k *space) compact(revision int64, now Now) error {
 	case revision > k.revision:
 		return failure(etcdpb.Failure_FUTURE_REVISION)
 	}
-	k.compacted = revision
-	k.scheduleHorizon(now)
+	k.compactTo(revision, now)
 	return nil
 }
+
+func (k *space) compactTo(revision int64, now Now) {
+	k.compacted = max(k.compacted, revision)
+	k.scheduleHorizon(now)
+}
+
+func (k *space) compactOlderHalf(now Now) { k.compactTo((k.firstWatchable()+k.revision+1)/2, now) }
 
 // scheduleHorizon lets the horizon follow the compacted revision, unless it is about to move.
 func (k *space) scheduleHorizon(now Now) {
@@ -38,9 +52,11 @@ func (k *space) scheduleHorizon(now Now) {
 // compactIfLarge compacts the older half of the revisions if the history exceeds its limit, and no
 // earlier compaction is still to take effect (ETCD-5).
 func (k *space) compactIfLarge(now Now) {
-	if k.historyBytes > k.limits.History && k.horizonAt == never && !k.sweeping() {
-		k.compacted = max(k.compacted, (k.firstWatchable()+k.revision+1)/2)
-		k.scheduleHorizon(now)
+	if k.retention != 0 && k.quota != 0 {
+		return // The operator has said how much room the retained history may take.
+	}
+	if k.historyBytes > k.limits.History && !k.compacting() {
+		k.compactOlderHalf(now)
 	}
 }
 
@@ -56,18 +72,7 @@ func (k *space) sweep(now Now, budget int) error {
 	}
 	// Writes can be far more frequent than sweeps, so each one adds to the budget (ETCD-5).
 	paid := min(k.debt, int64(k.limits.Deleted))
-	left, end := int64(budget)+2*paid, position{revision: k.horizon}
-	var passed []change
-	err := k.scan(k.swept.key(), end.key(), func(record string, value []byte) (bool, error) {
-		c, err := decodeChange(record, value)
-		if int64(len(passed)) == left {
-			end = c.head.at
-			return false, err
-		}
-		c.key, c.value = bytes.Clone(c.key), nil
-		passed = append(passed, c)
-		return true, err
-	})
+	passed, end, err := k.nextChanges(k.swept, position{revision: k.horizon}, int64(budget)+2*paid)
 	for i := 0; i < len(passed) && err == nil; i++ {
 		err = k.forget(&passed[i])
 	}
@@ -78,22 +83,62 @@ func (k *space) sweep(now Now, budget int) error {
 	return err
 }
 
-// forget deletes the version that a change has replaced, and the change itself if it is a deletion.
-func (k *space) forget(c *change) error {
+// nextChanges returns at most limit changes in [from, to) without their values, and where they end.
+func (k *space) nextChanges(from, to position, limit int64) (changes []change, end position, err error) {
+	end = to
+	err = k.scan(from.key(), to.key(), func(record string, value []byte) (bool, error) {
+		c, err := decodeChange(record, value)
+		if int64(len(changes)) == limit {
+			end = c.head.at
+			return false, err
+		}
+		c.key = bytes.Clone(c.key)
+		c.value = nil
+		changes = append(changes, c)
+		return true, err
+	})
+	return changes, end, err
+}
+
+// releaseAtHorizon deletes the next values that the changes at the horizon have replaced. No read
+// can return them, and they may be all that a client has compacted for.
+func (k *space) releaseAtHorizon(budget int) error {
+	if k.sweeping() || !k.releasing() {
+		return nil
+	}
+	if k.released.compare(k.swept) < 0 {
+		k.released = k.swept
+	}
+	passed, end, err := k.nextChanges(k.released, position{revision: k.horizon + 1}, int64(budget))
+	for i := range passed {
+		k.release(&passed[i])
+	}
+	k.released = end
+	return err
+}
+
+// release deletes the value that a change has replaced. Its other records no longer count either:
+// only a later revision can free them, and a full keyspace would never get one (ETCD-9).
+func (k *space) release(c *change) {
 	k.historyBytes -= c.garbage()
 	if c.previous.exists() {
 		k.set(c.previous.at.key(), nil)
+	}
+}
+
+// forget deletes the version that a change has replaced, and the change itself if it is a deletion.
+func (k *space) forget(c *change) error {
+	if c.head.at.compare(k.released) >= 0 {
+		k.release(c)
+	}
+	if c.previous.exists() {
 		k.set(replacedKey(c.key, c.head.at.revision), nil)
 	}
 	if c.head.exists() {
 		return nil
 	}
 	k.set(c.head.at.key(), nil)
-	newest, err := k.head(c.key)
-	if newest == c.head {
-		k.set(headKey(c.key), nil)
-	}
-	return err
+	return k.forgetTombstone(c)
 }
 
 // maxNarrowedKeys bounds the keys that narrow examines, to a small part of the cost of a page.
@@ -105,7 +150,7 @@ func (k *space) narrow(req *etcdpb.ChangesRequest, from, to position) (first, en
 	if len(req.Key) == 0 {
 		return from, to, nil
 	}
-	heads, more, err := k.heads(req.Key, req.RangeEnd, maxNarrowedKeys)
+	heads, more, err := k.headsAndTombstones(req.Key, req.RangeEnd, maxNarrowedKeys, 0)
 	if err != nil || more != nil {
 		return from, to, err
 	}
@@ -161,7 +206,7 @@ func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Repl
 	}
 	err = k.scan(first.key(), end.key(), func(record string, value []byte) (bool, error) {
 		c, err := decodeChange(record, value)
-		pages := max(examined/size, passed/(16*pageBytes), selected/pageBytes)
+		pages := max(examined/size, passed/historyPageBytes, selected/pageBytes)
 		if pages > 1 || pages > 0 && c.head.at.index == 0 {
 			next = c.head.at
 			return false, err
@@ -174,7 +219,7 @@ func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Repl
 		if !c.head.exists() {
 			event.Type = etcdpb.Event_DELETE
 		}
-		if !req.PrevKv {
+		if !req.PrevKv || k.upgraded && c.head.at.revision == k.horizon {
 			c.previous = head{}
 		}
 		reply.Events, previous = append(reply.Events, event), append(previous, c.previous)

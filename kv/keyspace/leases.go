@@ -42,6 +42,9 @@ func (k *space) startTTL(id int64, l *lease, from int64) {
 }
 
 func (k *space) grant(req *etcdpb.LeaseGrantRequest, now Now, reply *etcdpb.Reply) error {
+	if k.full() {
+		return errQuota
+	}
 	reply.Leases = []*etcdpb.LeaseResponse{{ID: req.ID, TTL: max(req.TTL, minTTL)}}
 	return k.addLease(req, k.timeOfRenewal(now))
 }
@@ -147,6 +150,7 @@ func (k *space) revoke(id int64) error {
 			err = t.write(&c)
 		}
 	}
+	t.finish()
 	k.set(leaseKey(id), nil)
 	k.set(deadlineKey(l.deadline, id), nil)
 	k.leases--

@@ -56,11 +56,16 @@ func newBench(t testing.TB) *bench {
 }
 
 func (b *bench) apply(c *etcdpb.Command) *etcdpb.Reply {
+	defer b.set.EndBatch()
+	return b.applyTo("k", c, b.records)
+}
+
+// applyTo does not end the batch.
+func (b *bench) applyTo(name string, c *etcdpb.Command, w Writer) *etcdpb.Reply {
 	command, err := proto.Marshal(c)
 	require.NoError(b, err)
-	encoded, err := b.set.Apply([]byte("k"), command, b.now, b.records)
+	encoded, err := b.set.Apply([]byte(name), command, b.now, w)
 	require.NoError(b, err)
-	b.set.EndBatch()
 	reply := &etcdpb.Reply{}
 	require.NoError(b, proto.Unmarshal(encoded, reply))
 	return reply
@@ -160,6 +165,18 @@ func TestEncodingsAreStable(t *testing.T) {
 	renewal, err := proto.Marshal(&etcdpb.Command{Renew: make([]uint64, MaxRenewals)})
 	require.NoError(t, err)
 	require.True(t, IsRenewal(renewal) && !IsRenewal(command))
+
+	b.upgrade()
+	for _, c := range []*etcdpb.Command{{Quota: proto.Int64(4096)}, {RetentionMs: proto.Int64(8000)}} {
+		b.apply(c)
+		settings, err := proto.Marshal(c)
+		require.NoError(t, err)
+		require.True(t, ChangesSettings(settings) && !ChangesSettings(command))
+	}
+	b.delete("a", "")
+	require.Equal(t, "04ffffffffffffffffff010000ffffffffffffffff7f0000008d5600000100c9010000"+"8020c03e010000"+"0100"+"04e50f",
+		hex.EncodeToString(b.records["\x20k\x00\x01"]))
+	require.Equal(t, "040000000000", hex.EncodeToString(b.records["\x20k\x00\x09a"]))
 }
 
 // Goal: no command or query stops a replica, and all records stay valid.
@@ -169,6 +186,7 @@ func FuzzRequests(f *testing.F) {
 		&etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: &etcdpb.TxnRequest{Compare: []*etcdpb.Compare{{Key: []byte("a")}}, Failure: []*etcdpb.RequestOp{op}}}},
 		grantOf(-1, math.MinInt64), &etcdpb.Command{Renew: []uint64{7}}, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: 3}},
 		&etcdpb.Command{Load: &etcdpb.Load{Id: 1, Step: etcdpb.Load_REPLACE}},
+		&etcdpb.Command{Quota: proto.Int64(1), RetentionMs: proto.Int64(math.MaxInt64)},
 		&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z"), Revision: 2, Limit: 1}},
 		&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: 2}, PrevKv: true}},
 	} {
@@ -181,6 +199,7 @@ func FuzzRequests(f *testing.F) {
 		b.apply(grantOf(7, 2))
 		b.put("a", "x", 0)
 		b.put("a", "y", 7)
+		b.upgrade()
 		_, _, err := b.set.Query([]byte("k"), request, b.now)
 		require.NoError(t, err)
 		_, err = b.set.Apply([]byte("k"), request, b.now, b.records)

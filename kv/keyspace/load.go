@@ -8,19 +8,32 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
-// emptyState returns the state of a keyspace that has no keys, and no history up to its revision.
-func emptyState(revision int64) state {
-	return state{
-		revision: revision, compacted: revision, horizon: revision + 1, swept: position{revision: revision + 1},
-		horizonAt: never, firstDeadline: never,
+// startAt moves a keyspace without a history to a revision.
+func (s *state) startAt(revision int64) {
+	s.revision = revision
+	s.compacted = revision
+	s.swept = position{revision: revision + 1}
+	s.horizon = revision + 1
+	if s.upgraded {
+		s.horizon = revision // ETCD-11
 	}
 }
 
-// reset deletes all keys and leases, and the history. That takes a revision, so watches end as
-// compacted.
-func (k *space) reset(w Writer) {
-	k.clear(w)
-	k.state = emptyState(k.revision + 1)
+// revisionAfterDrop returns the revision of the keyspace once it has been emptied. The next revision
+// stands for the deletions, so watches that need it end as compacted. An upgraded keyspace takes one
+// more, at which new watches can start (ETCD-11).
+func (s *state) revisionAfterDrop() int64 {
+	if s.upgraded {
+		return s.revision + 2
+	}
+	return s.revision + 1
+}
+
+// reset deletes all keys and leases, and the history.
+func (k *space) reset(revision int64, w Writer) {
+	k.clear(w, k.upgraded)
+	k.state = state{horizonAt: never, firstDeadline: never, upgraded: k.upgraded, settings: k.settings}
+	k.startAt(revision)
 }
 
 // vacant reports whether a load may begin without replacing anything.
@@ -43,10 +56,11 @@ func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 	case l.Step == etcdpb.Load_BEGIN && k.load == 0 && !k.vacant():
 		return failure(etcdpb.Failure_NOT_EMPTY)
 	default:
+		revision := k.revisionAfterDrop()
 		if k.load != 0 {
-			k.revision-- // No client has seen it, and a repeated load must end at the same revision.
+			revision = k.revision // No client has seen it, and a repeated load must end at the same revision.
 		}
-		k.reset(w)
+		k.reset(revision, w)
 		k.load = int64(l.Id)
 	}
 	for _, r := range l.Records {
@@ -87,8 +101,12 @@ func (k *space) loadRecord(r *etcdpb.Record) error {
 	}
 	kv := r.Kv
 	if revision := max(r.Revision, kv.GetModRevision()); revision > k.revision {
-		// The history is incomplete even at this revision, whose deletions are unknown.
-		k.revision, k.compacted, k.horizon, k.swept = revision, revision, revision+1, position{revision: revision + 1}
+		k.startAt(revision)
+	}
+	if k.upgraded {
+		if err := k.configure(r.Quota, r.RetentionMs); err != nil {
+			return err
+		}
 	}
 	if r.Lease != nil {
 		// The time of the keyspace stands at 0 until the load has finished.
@@ -137,11 +155,15 @@ func Floor(newest int64, now uint64) int64 {
 	return max(clock, newest+gap+clock%gap)
 }
 
+func (s *Set) setFloor(floor int64, w Writer) {
+	s.floor = floor
+	w.Set(s.newSpace("").engineKey(kindState), appendNumbers(nil, []*int64{&s.floor}))
+}
+
 // Raise gives all keyspaces the revisions of a new cluster, including those that it has not seen
 // (ETCD-7). wall is as for Floor. It finishes the loads with the given ID.
 func (s *Set) Raise(wall, load uint64, now Now, w Writer) error {
-	s.floor = Floor(s.floor, wall)
-	w.Set(s.newSpace("").engineKey(kindState), appendNumbers(nil, []*int64{&s.floor}))
+	s.setFloor(Floor(s.floor, wall), w)
 	for _, k := range s.all {
 		err := s.atomically(k, w, func() error {
 			k.skipTo(Floor(k.revision, wall))

@@ -45,6 +45,7 @@ func TestExportsAreLoadedAsTheyWere(t *testing.T) {
 	keys := 0
 	for seed := range uint64(30) {
 		from, to := newModelRun(t, seed), newModelRun(t, seed)
+		from.changesSettings = seed%2 == 0
 		for range 200 {
 			from.step()
 		}

@@ -20,6 +20,8 @@ const (
 
 type announcement = etcdpb.Announcements_Announcement
 
+func lapsed(a *announcement, now Now) bool { return now.Log-a.Time > int64(memberTTL) }
+
 func (k *space) announcements() (*etcdpb.Announcements, error) {
 	list := &etcdpb.Announcements{}
 	value, _, err := k.get(kindMembers)
@@ -35,7 +37,7 @@ func (k *space) announce(m *etcdpb.Member, now Now) error {
 	if err != nil {
 		return err
 	}
-	list.All = slices.DeleteFunc(list.All, func(a *announcement) bool { return a.Member.GetID() == m.ID || now.Log-a.Time > int64(memberTTL) })
+	list.All = slices.DeleteFunc(list.All, func(a *announcement) bool { return a.Member.GetID() == m.ID || lapsed(a, now) })
 	if len(list.All) >= maxMembers || proto.Size(m) > maxMemberBytes {
 		return failure(etcdpb.Failure_REQUEST_TOO_LARGE)
 	}

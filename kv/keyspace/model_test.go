@@ -20,13 +20,22 @@ import (
 )
 
 // Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and
-// sweeps leave no garbage (ETCD-1 to ETCD-4). Method: random requests to two keyspaces, one of
-// whose names begins with the other.
+// sweeps leave no garbage (ETCD-1 to ETCD-4, ETCD-9 to ETCD-11). Method: random requests to two
+// keyspaces, one of whose names begins with the other. Some runs upgrade them, and some change their
+// settings.
 func TestKeyspacesFollowTheModel(t *testing.T) {
 	for seed := range testsize.Pick[uint64](20, 200, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := newModelRun(t, seed)
-			for range 400 {
+			r := newOldModelRun(t, seed)
+			upgradeAt := r.IntN(2) * r.IntN(500)
+			r.changesSettings = seed%3 != 0
+			for i := range 400 {
+				if i == upgradeAt {
+					r.upgrade()
+				}
+				if r.IntN(50) == 0 {
+					r.audit(r.spaces[0])
+				}
 				r.step()
 				if k := r.spaces[r.IntN(2)]; r.IntN(r.batchSize) == 0 {
 					r.checkQuery(k)
@@ -34,6 +43,7 @@ func TestKeyspacesFollowTheModel(t *testing.T) {
 				}
 			}
 			for _, k := range r.spaces {
+				r.checkIdle(k)
 				r.checkSwept(k)
 			}
 		})
@@ -51,6 +61,8 @@ type modelRun struct {
 	spaces []modelSpace
 	// batchSize is the mean number of commands in a batch.
 	batchSize int
+
+	upgraded, changesSettings bool
 }
 
 type modelSpace struct {
@@ -61,6 +73,13 @@ type modelSpace struct {
 const modelPrefix = "k"
 
 func newModelRun(t *testing.T, seed uint64) *modelRun {
+	r := newOldModelRun(t, seed)
+	r.upgrade()
+	return r
+}
+
+// newOldModelRun starts at feature level 8.
+func newOldModelRun(t *testing.T, seed uint64) *modelRun {
 	engine, err := memory.Open(netsim.NewDisk(1, netsim.DiskConfig{}), "engine", memory.Options{})
 	require.NoError(t, err)
 	r := &modelRun{
@@ -68,7 +87,7 @@ func newModelRun(t *testing.T, seed uint64) *modelRun {
 		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5),
 	}
 	for _, name := range []string{"a", "ab"} {
-		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.New(r.now.Margin)}, []byte(name)})
+		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.NewOld(r.now.Margin)}, []byte(name)})
 	}
 	r.endBatch()
 	return r
@@ -84,6 +103,35 @@ func (r *modelRun) endBatch() {
 	var err error
 	r.set, err = keyspace.Open(r.engine, []byte(modelPrefix))
 	require.NoError(r.t, err)
+	r.set.Upgraded = r.upgraded
+}
+
+func (r *modelRun) upgrade() {
+	r.upgraded = true
+	require.NoError(r.t, r.set.Upgrade(r.batch))
+	for _, k := range r.spaces {
+		k.Model.Upgrade()
+	}
+}
+
+// summary does not end the batch, because it reads no records.
+func (r *modelRun) summary(k modelSpace) *etcdpb.Summary {
+	encoded, _, err := r.set.Query(k.name, r.encode(&etcdpb.Query{Summary: true}), r.now)
+	return r.decode(encoded, err).Summaries[0]
+}
+
+func (r *modelRun) audit(k modelSpace) {
+	require.NoError(r.t, k.Model.Audit(func(q *etcdpb.Query) *etcdpb.Reply { return r.query(k, q) }))
+}
+
+// checkIdle waits until all background work is done.
+func (r *modelRun) checkIdle(k modelSpace) {
+	for rounds := 0; r.set.Due() < r.now.Lease+time.Hour; rounds++ {
+		require.Less(r.t, rounds, 1000, "the sweeps do not end")
+		r.advance(time.Second, 4)
+	}
+	require.NoError(r.t, k.Model.CheckIdle(r.summary(k)))
+	r.audit(k)
 }
 
 func (r *modelRun) encode(m proto.Message) []byte {
@@ -108,7 +156,9 @@ func (r *modelRun) requireEqual(request, want, got proto.Message) {
 
 // step applies a command, or advances the time.
 func (r *modelRun) step() {
-	if k := r.spaces[r.IntN(4)/3]; r.IntN(8) != 0 {
+	if k := r.spaces[r.IntN(4)/3]; r.changesSettings && r.IntN(30) == 0 {
+		r.apply(k, k.Settings())
+	} else if r.IntN(8) != 0 {
 		r.apply(k, k.Command())
 	} else {
 		r.advance(time.Duration(r.Int64N(int64(time.Second))), 1<<r.IntN(6))
@@ -117,6 +167,7 @@ func (r *modelRun) step() {
 
 func (r *modelRun) apply(k modelSpace, c *etcdpb.Command) {
 	r.requireEqual(c, k.Model.Apply(c), r.decode(r.set.Apply(k.name, r.encode(c), r.now, r.batch)))
+	require.NoError(r.t, k.Model.Follow(r.summary(k)))
 }
 
 func (r *modelRun) advance(elapsed time.Duration, budget int) {
@@ -124,6 +175,7 @@ func (r *modelRun) advance(elapsed time.Duration, budget int) {
 	require.NoError(r.t, r.set.Advance(r.now, budget, r.batch))
 	for _, k := range r.spaces {
 		k.Model.Advance(r.now.Lease, budget)
+		require.NoError(r.t, k.Model.Follow(r.summary(k)))
 	}
 }
 
@@ -170,18 +222,17 @@ func (r *modelRun) checkChanges(k modelSpace) {
 		require.Zero(r.t, reply.Failure)
 		got.Events, got.Next = append(got.Events, reply.Events...), reply.Next
 	}
-	r.requireEqual(w, &etcdpb.Reply{Events: k.Model.Events(w, w.StartRevision, k.Model.Revision()), Next: got.Next}, got)
+	want := k.Model.Events(w, w.StartRevision, k.Model.Revision())
+	require.True(r.t, k.Model.SameEvents(got.Events, want), "request: %v\nwant: %v\ngot:  %v", w, want, got.Events)
 }
 
 // checkSwept compacts the whole history, and then counts what is left.
 func (r *modelRun) checkSwept(k modelSpace) {
+	r.apply(k, &etcdpb.Command{Quota: proto.Int64(0), RetentionMs: proto.Int64(0)})
 	// The changes at the compacted revision stay, so that revision only adds a key.
 	r.apply(k, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: fmt.Append(nil, k.Model.Revision())}}})
 	r.apply(k, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
-	for rounds := 0; r.set.Due() < r.now.Lease+time.Hour; rounds++ {
-		require.Less(r.t, rounds, 1000, "the sweeps do not end")
-		r.advance(time.Second, 4)
-	}
+	r.checkIdle(k)
 	if k.Model.FirstWatchable() < k.Model.Revision() { // a lease has expired meanwhile
 		r.checkSwept(k)
 		return

@@ -18,18 +18,24 @@ func (k *space) head(key []byte) (h head, err error) {
 	return h, err
 }
 
-// heads returns the first heads of a range, including tombstones: at most limit, with keys of about
-// pageBytes. next is where the range continues, or nil.
+// heads returns the first heads of a range, including tombstones that are not buried: at most
+// limit, with keys of about pageBytes. next is where the range continues, or nil.
 func (k *space) heads(key, end []byte, limit int) (heads []keyHead, next []byte, err error) {
 	if len(end) == 0 {
 		h, err := k.head(key)
 		return []keyHead{{key, h}}, nil, err
 	}
-	hi, size := kindChange, 0
-	if to := SpanOf(key, end).To; to != nil {
-		hi = headKey(to)
+	return k.scanHeads(kindHead, SpanOf(key, end), limit)
+}
+
+// scanHeads is like heads for the records of kindHead or kindTombstone.
+func (k *space) scanHeads(kind string, span Span, limit int) (heads []keyHead, next []byte, err error) {
+	hi := string([]byte{kind[0] + 1})
+	if span.To != nil {
+		hi = kind + string(span.To)
 	}
-	err = k.scan(headKey(key), hi, func(record string, value []byte) (bool, error) {
+	size := 0
+	err = k.scan(kind+string(span.From), hi, func(record string, value []byte) (bool, error) {
 		h := keyHead{key: []byte(record[1:])}
 		if len(heads) == limit || size >= pageBytes {
 			next = h.key
@@ -70,8 +76,9 @@ func (k *space) withValue(key []byte, h head) (*etcdpb.KeyValue, error) {
 
 // page reads the beginning of a range in the order of keys, and examines at most size keys. It
 // counts those that exist, and returns those that pass the filters, up to the request's limit. next
-// is where the range continues, or nil.
-func (k *space) page(req *etcdpb.RangeRequest, size int) (page *etcdpb.RangeResponse, next []byte, examined int, err error) {
+// is where the range continues, or nil. after is for headsAndTombstones. A transaction passes 0,
+// because examined does not count the changes that are read otherwise.
+func (k *space) page(req *etcdpb.RangeRequest, size int, after int64) (page *etcdpb.RangeResponse, next []byte, examined int, err error) {
 	revision := req.Revision
 	switch {
 	case revision <= 0:
@@ -81,7 +88,12 @@ func (k *space) page(req *etcdpb.RangeRequest, size int) (page *etcdpb.RangeResp
 	case revision < k.compacted:
 		return nil, nil, 0, failure(etcdpb.Failure_COMPACTED)
 	}
-	heads, next, err := k.heads(req.Key, req.RangeEnd, size)
+	var heads []keyHead
+	if revision == k.revision {
+		heads, next, err = k.heads(req.Key, req.RangeEnd, size)
+	} else {
+		heads, next, err = k.headsAndTombstones(req.Key, req.RangeEnd, size, after)
+	}
 	if err != nil {
 		return nil, nil, 0, err
 	}

@@ -15,16 +15,17 @@ import (
 // An engine key consists of the prefix of the Set, the name of the keyspace, a zero byte, and the
 // key of the record, which begins with its kind. Never reuse the number of a kind.
 const (
-	kindState    = "\x01" // state
-	kindLease    = "\x02" // lease, by ID
-	kindHead     = "\x03" // the newest head, by key
-	kindChange   = "\x04" // change, by position
-	kindReplaced = "\x05" // an older head, by key and the revision that replaced it
-	kindAttached = "\x06" // no value, by lease and key
-	kindDeadline = "\x07" // no value, by deadline and lease
-	kindMembers  = "\x08" // etcdpb.Announcements; the only record that outlives a drop
-	kindEnd      = "\x09"
-	numKinds     = 9
+	kindState     = "\x01" // state
+	kindLease     = "\x02" // lease, by ID
+	kindHead      = "\x03" // the newest head, by key
+	kindChange    = "\x04" // change, by position
+	kindReplaced  = "\x05" // an older head, by key and the revision that replaced it
+	kindAttached  = "\x06" // no value, by lease and key
+	kindDeadline  = "\x07" // no value, by deadline and lease
+	kindMembers   = "\x08" // etcdpb.Announcements; the only record that outlives a drop
+	kindTombstone = "\x09" // the head of the last deletion, by key; only in an upgraded keyspace
+	kindEnd       = "\x0a"
+	numKinds      = 10
 )
 
 // ErrDamaged is wrapped by the errors about records that no keyspace could have written.
@@ -39,6 +40,8 @@ func numberAt(key string, at int) int64 {
 }
 
 func headKey(key []byte) string { return kindHead + string(key) }
+
+func tombstoneKey(key []byte) string { return kindTombstone + string(key) }
 
 func leaseKey(id int64) string { return kindLease + number(id) }
 
@@ -177,6 +180,17 @@ type state struct {
 	keys, leases, bytes, historyBytes int64
 	// load is the ID of the unfinished load, or 0. loaded counts the keys that it has added.
 	load, loaded int64
+
+	// upgraded is set from feature.LevelQuotas on. The remaining fields are zero until then.
+	upgraded bool
+	settings
+	// released is the first change at the horizon whose previous value is still stored, unless swept
+	// is later.
+	released position
+	// buryFrom is the first key that may have a tombstone from before the upgrade, or empty.
+	buryFrom string
+	// marks are in the order of their revisions. They are never changed in place.
+	marks []mark
 }
 
 func (s *state) fields() []*int64 {
@@ -184,6 +198,42 @@ func (s *state) fields() []*int64 {
 		&s.revision, &s.compacted, &s.horizon, &s.nextHorizon, &s.horizonAt, &s.swept.revision, &s.swept.index, &s.debt,
 		&s.firstDeadline, &s.origin, &s.keys, &s.leases, &s.bytes, &s.historyBytes, &s.load, &s.loaded,
 	}
+}
+
+func (s *state) upgradedFields() []*int64 {
+	return []*int64{&s.quota, &s.retention, &s.configured, &s.released.revision, &s.released.index}
+}
+
+func (s *state) encode() []byte {
+	dst := appendNumbers(make([]byte, 0, 96), s.fields())
+	if !s.upgraded {
+		return dst
+	}
+	dst = appendNumbers(dst, s.upgradedFields())
+	dst = canon.AppendString(dst, s.buryFrom)
+	for i := range s.marks {
+		dst = appendNumbers(dst, s.marks[i].fields())
+	}
+	return dst
+}
+
+func decodeState(value []byte) (s state, err error) {
+	r := canon.NewReader(value)
+	readNumbers(&r, s.fields())
+	s.upgraded = len(r.Rest()) > 0
+	if s.upgraded {
+		readNumbers(&r, s.upgradedFields())
+		s.buryFrom = string(r.Bytes(r.Uvarint()))
+	}
+	for len(r.Rest()) > 0 && len(s.marks) < maxMarks {
+		var m mark
+		readNumbers(&r, m.fields())
+		s.marks = append(s.marks, m)
+	}
+	if r.Done() != nil {
+		return s, damaged(kindState)
+	}
+	return s, nil
 }
 
 // splitKey splits an engine key without the prefix of the Set. The name is empty in the record of
@@ -206,10 +256,11 @@ func CheckRecord(rest, value []byte) error {
 		return decodeNumbers(key, value, []*int64{new(int64)})
 	case CheckName(name) != nil:
 	case key == kindState:
-		return decodeNumbers(key, value, new(state).fields())
+		_, err := decodeState(value)
+		return err
 	case key[:1] == kindLease && len(key) == 9:
 		return decodeNumbers(key, value, new(lease).fields())
-	case key[:1] == kindHead && len(key) > 1, key[:1] == kindReplaced && len(key) > 11:
+	case (key[:1] == kindHead || key[:1] == kindTombstone) && len(key) > 1, key[:1] == kindReplaced && len(key) > 11:
 		return decodeNumbers(key, value, new(head).fields())
 	case key[:1] == kindChange:
 		_, err := decodeChange(key, value)

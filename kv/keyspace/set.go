@@ -28,6 +28,8 @@ type Now struct {
 type Set struct {
 	// Limits must be the same on all replicas.
 	Limits Limits
+	// Upgraded must be set after Open if the partition has feature.LevelQuotas.
+	Upgraded bool
 
 	engine env.Reader
 	prefix []byte
@@ -78,23 +80,35 @@ func Open(engine env.Reader, prefix []byte) (*Set, error) {
 			s.updateDue()
 			return s, nil
 		}
-		k, fields := s.newSpace(name), []*int64{&s.floor}
-		if name != "" { // the floor sorts first
-			s.all, fields = append(s.all, k), k.fields()
+		k := s.newSpace(name)
+		if name == "" { // the floor sorts first
+			_, err = k.getNumbers(kindState, []*int64{&s.floor})
+		} else {
+			s.all = append(s.all, k)
+			err = k.readState()
 		}
-		if _, err := k.getNumbers(kindState, fields); err != nil {
+		if err != nil {
 			return nil, err
 		}
 		from = k.engineKey(kindEnd)
 	}
 }
 
+func (k *space) readState() error {
+	value, found, err := k.get(kindState)
+	if err != nil || !found {
+		return err
+	}
+	k.state, err = decodeState(value)
+	return err
+}
+
 // newSpace returns a keyspace that has not been written to.
 func (s *Set) newSpace(name string) *space {
 	k := &space{name: name, limits: &s.Limits, table: table{engine: s.engine, prefix: slices.Concat(s.prefix, []byte(name), []byte{0})}}
-	k.state = state{revision: 1, compacted: -1, horizonAt: never, firstDeadline: never}
+	k.state = state{revision: 1, compacted: -1, horizonAt: never, firstDeadline: never, upgraded: s.Upgraded}
 	if s.floor != 0 {
-		k.state = emptyState(s.floor)
+		k.startAt(s.floor)
 	}
 	return k
 }
@@ -117,17 +131,30 @@ func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
 	k, listed, at := s.find(name)
 	var c etcdpb.Command
 	reply := &etcdpb.Reply{}
-	err := s.atomically(k, w, func() error {
-		switch {
-		case decoding.Unmarshal(command, &c) != nil:
+	if !listed {
+		k.ignoreEngine() // This batch may have removed a keyspace of the same name.
+	}
+	var unused *space
+	err := s.atomically(k, w, func() (err error) {
+		if decoding.Unmarshal(command, &c) != nil {
 			return failure(etcdpb.Failure_MALFORMED)
-		case !listed && len(s.all) >= s.Limits.Keyspaces:
-			return failure(etcdpb.Failure_TOO_MANY_KEYSPACES)
 		}
-		return k.apply(&c, now, w, reply)
+		if !listed && len(s.all) >= s.Limits.Keyspaces {
+			if unused, err = s.findUnused(now); err != nil {
+				return err
+			}
+		}
+		if err := k.apply(&c, now, w, reply); err != nil {
+			return err
+		}
+		k.enforceSettings(now)
+		return nil
 	})
 	if err == nil && !listed {
 		s.all = slices.Insert(s.all, at, k)
+	}
+	if err == nil && unused != nil {
+		s.remove(unused, w)
 	}
 	s.updateDue()
 	return k.encodeReply(reply, err)
@@ -146,7 +173,7 @@ func (s *Set) atomically(k *space, w Writer, do func() error) error {
 	if k.revision != before.revision {
 		s.revisions++
 	}
-	k.set(kindState, appendNumbers(make([]byte, 0, 64), k.fields()))
+	k.set(kindState, k.encode())
 	k.commit(w)
 	return nil
 }
@@ -158,8 +185,10 @@ func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply)
 	case c.Load != nil:
 		return k.applyLoad(c.Load, now, w)
 	case c.Drop:
-		k.reset(w)
+		k.reset(k.revisionAfterDrop(), w)
 		return nil
+	case k.upgraded && (c.Quota != nil || c.RetentionMs != nil):
+		return k.configure(c.Quota, c.RetentionMs)
 	case k.load != 0:
 		return failure(etcdpb.Failure_LOADING)
 	case c.Op != nil:
@@ -230,7 +259,7 @@ func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error)
 		err = failure(etcdpb.Failure_LOADING)
 	case q.Page != nil:
 		reply.Op = &etcdpb.ResponseOp{}
-		reply.Op.ResponseRange, reply.NextKey, _, err = k.page(q.Page, size)
+		reply.Op.ResponseRange, reply.NextKey, _, err = k.page(q.Page, size, q.Page.Revision)
 	case q.Txn != nil && ReadOnly(q.Txn):
 		reply.Op, err = k.execute(&etcdpb.RequestOp{RequestTxn: q.Txn})
 	case q.Txn != nil:
@@ -257,6 +286,7 @@ func (k *space) summary() *etcdpb.Summary {
 	return &etcdpb.Summary{
 		Name: k.name, Revision: k.revision, Compacted: max(k.compacted, 0), Keys: k.keys, Leases: k.leases,
 		Bytes: k.bytes, HistoryBytes: k.historyBytes, Loading: k.load != 0,
+		Quota: k.quota, RetentionMs: k.retention, Full: k.full(),
 	}
 }
 
@@ -267,13 +297,7 @@ func (s *Set) Advance(now Now, budget int, w Writer) error {
 		if k.due() > now.Lease {
 			continue
 		}
-		err := s.atomically(k, w, func() error {
-			if err := k.expire(now, budget); err != nil {
-				return err
-			}
-			k.compactIfLarge(now)
-			return k.sweep(now, budget)
-		})
+		err := s.atomically(k, w, func() error { return k.advance(now, budget) })
 		if err != nil {
 			return err
 		}
@@ -282,16 +306,32 @@ func (s *Set) Advance(now Now, budget int, w Writer) error {
 	return nil
 }
 
+func (k *space) advance(now Now, budget int) error {
+	if err := k.expire(now, budget); err != nil {
+		return err
+	}
+	k.compactExpired(now)
+	k.compactIfLarge(now)
+	if err := k.sweep(now, budget); err != nil {
+		return err
+	}
+	if err := k.releaseAtHorizon(budget); err != nil {
+		return err
+	}
+	k.enforceSettings(now)
+	return k.buryOld(budget)
+}
+
 // time converts a lease time to the time of the keyspace.
 func (k *space) time(leaseTime time.Duration) int64 { return leaseTime.Milliseconds() - k.origin }
 
 // due returns the lease time at which the keyspace has work for Advance.
 func (k *space) due() time.Duration {
-	at := min(k.firstDeadline, k.horizonAt)
+	at := min(k.firstDeadline, k.horizonAt, k.retainedUntil())
 	switch {
 	case k.load != 0:
 		return never
-	case k.sweeping():
+	case k.sweeping(), k.releasing(), k.buryFrom != "":
 		return 0
 	case at == never:
 		return never

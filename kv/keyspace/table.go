@@ -63,6 +63,8 @@ type write struct {
 	// replaced is the earlier write of the key in the batch, if overwrites is set.
 	replaced   []byte
 	overwrites bool
+	// temporary is set if the command will write the key again, so that the engine need not see this.
+	temporary bool
 }
 
 func (t *table) engineKey(key string) []byte {
@@ -123,15 +125,31 @@ func (t *table) set(key string, value []byte) {
 		t.written = map[string][]byte{}
 	}
 	replaced, overwrites := t.written[key]
-	t.written[key], t.writes = value, append(t.writes, write{key, value, replaced, overwrites})
+	t.written[key] = value
+	t.writes = append(t.writes, write{key: key, value: value, replaced: replaced, overwrites: overwrites})
 	t.sets++
 	t.noteChange(key)
 }
 
+// setTemporary is set for a record that the same command will write again.
+func (t *table) setTemporary(key string, value []byte) {
+	t.set(key, value)
+	t.writes[len(t.writes)-1].temporary = true
+}
+
+// ignoreEngine makes a new table empty, whatever the engine has until the end of the batch.
+func (t *table) ignoreEngine() {
+	t.written = map[string][]byte{kindMembers: nil}
+	t.cleared = true
+}
+
 // clear deletes all records but the members. It cannot be undone, and must precede the other writes
 // of its command.
-func (t *table) clear(w Writer) {
+func (t *table) clear(w Writer, upgraded bool) {
 	w.DeleteRange(t.engineKey(kindState), t.engineKey(kindMembers))
+	if upgraded {
+		w.DeleteRange(t.engineKey(kindTombstone), t.engineKey(kindEnd))
+	}
 	members, written := t.written[kindMembers]
 	t.written, t.cleared = map[string][]byte{}, true
 	clear(t.order[:])
@@ -144,6 +162,9 @@ func (t *table) clear(w Writer) {
 func (t *table) commit(w Writer) {
 	key := t.engineKey("")
 	for i := range t.writes {
+		if t.writes[i].temporary {
+			continue
+		}
 		key = append(key[:len(t.prefix)], t.writes[i].key...)
 		if value := t.writes[i].value; value == nil {
 			w.Delete(key)

@@ -16,6 +16,10 @@ type txn struct {
 	// executed, in that order.
 	outcomes []bool
 	changes  int
+	// hasPut is set once a put has been executed.
+	hasPut bool
+	// unburied are the tombstones that the request has written.
+	unburied []keyHead
 	// The remaining fields count against the limits.
 	deleted, examined, result int
 }
@@ -31,7 +35,24 @@ func (k *space) execute(op *etcdpb.RequestOp) (*etcdpb.ResponseOp, error) {
 	if err := t.decide(op.RequestTxn); err != nil {
 		return nil, err
 	}
-	return t.run(op)
+	wasFull := k.full()
+	resp, err := t.run(op)
+	if err != nil {
+		return nil, err
+	}
+	if wasFull && t.hasPut {
+		return nil, errQuota
+	}
+	t.finish()
+	return resp, nil
+}
+
+// finish buries the tombstones of the request. Until then its own ranges have to step over the keys
+// that it has deleted, and the tombstones make that count against the limit (ETCD-6).
+func (t *txn) finish() {
+	for _, h := range t.unburied {
+		t.bury(h)
+	}
 }
 
 // decide evaluates the comparisons of a transaction, which may be nil, and of those nested in the
@@ -191,7 +212,7 @@ func (t *txn) rangeKeys(req *etcdpb.RangeRequest) (*etcdpb.RangeResponse, error)
 	}
 	cursor := NewCursor(req)
 	for !cursor.Done() {
-		page, next, examined, err := t.page(cursor.Page(), pageRecords)
+		page, next, examined, err := t.page(cursor.Page(), pageRecords, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -236,6 +257,7 @@ func (t *txn) put(req *etcdpb.PutRequest) (*etcdpb.PutResponse, error) {
 			c.value = previous.Value
 		}
 	}
+	t.hasPut = true
 	err = t.write(&c)
 	resp.Header = t.header()
 	return resp, err
@@ -272,13 +294,20 @@ func (t *txn) write(c *change) error {
 	if t.sweeping() {
 		t.debt++
 	}
+	if t.upgraded && !c.head.exists() {
+		t.unburied = append(t.unburied, keyHead{c.key, c.head})
+	}
 	return t.store(c)
 }
 
 // store writes the records of a change, and moves its key from one lease to another.
 func (k *space) store(c *change) error {
 	c.head.size = int64(len(c.value))
-	k.set(headKey(c.key), c.head.encode())
+	if k.upgraded && !c.head.exists() {
+		k.setTemporary(headKey(c.key), c.head.encode())
+	} else {
+		k.set(headKey(c.key), c.head.encode())
+	}
 	k.set(c.head.at.key(), c.encode())
 	if c.previous.exists() {
 		k.set(replacedKey(c.key, c.head.at.revision), c.previous.encode())

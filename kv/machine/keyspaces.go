@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
@@ -20,7 +21,19 @@ type keyspaceTable struct {
 
 func (t *keyspaceTable) load() (err error) {
 	t.Set, err = keyspace.Open(keyspaceReader{t.store}, t.store.keys.key(nil, kindKeyspace))
-	return keyspaceError(err)
+	if err != nil {
+		return keyspaceError(err)
+	}
+	t.Upgraded = t.store.atLeast(feature.LevelQuotas)
+	return nil
+}
+
+// followLevel upgrades the keyspaces if the feature level has just begun to allow that.
+func (t *keyspaceTable) followLevel() error {
+	if t.Upgraded || !t.store.atLeast(feature.LevelQuotas) {
+		return nil
+	}
+	return keyspaceError(t.Upgrade(keyspaceWriter{t.store}))
 }
 
 // keyspaceError converts a fatal error of package keyspace.

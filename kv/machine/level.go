@@ -71,6 +71,9 @@ func (s *state) setFeature(to featureState) error {
 	indexed := s.store.atLeast(feature.LevelExpiry)
 	s.store.feature = to
 	s.store.saveFeature()
+	if err := s.keyspaces.followLevel(); err != nil {
+		return err
+	}
 	if !indexed && s.store.atLeast(feature.LevelExpiry) && s.expiries.any() {
 		return s.expiries.buildIndex()
 	}

@@ -30,7 +30,12 @@ const (
 
 var keyspaceRequirement = requirement{feature.LevelKeyspaces, "etcd's API"}
 
-func keyspaceRequires(*kvpb.Request) requirement { return keyspaceRequirement }
+func keyspaceRequires(req *kvpb.Request) requirement {
+	if keyspace.ChangesSettings(keyspacePartOf(req).Request) {
+		return requirement{feature.LevelQuotas, "a quota or a retention time"}
+	}
+	return keyspaceRequirement
+}
 
 // keyspacePartOf returns the arguments of a request, which are empty if it has no operation.
 func keyspacePartOf(req *kvpb.Request) *machine.KeyspacePart {

@@ -5,5 +5,6 @@
 // The model is naive on purpose: it keeps a copy of all keys for each revision, and never deletes
 // any history. It follows etcd 3.7, with two differences: it rejects every transaction that could
 // change a key twice, and keys that a sort considers equal stay in ascending order. It has no
-// limits on sizes, no members and no loads.
+// limits on sizes, no members and no loads. A keyspace with a quota or a retention time needs
+// Model.Follow after each step.
 package etcdmodel

@@ -74,6 +74,14 @@ func (g Generator) Command() *etcdpb.Command {
 	return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: g.txn(2, true)}}
 }
 
+// Settings returns a command that changes the quota, the retention time, or both. The keys alone
+// can reach the smallest quota, and a few dozen changes the largest.
+func (g Generator) Settings() *etcdpb.Command {
+	quota := pick[int64](g, 0, 0, 0, 30, 500, 1500, 4000, -1)
+	retention := pick[int64](g, 0, 1, 300, 1000, 5000)
+	return pick(g, &etcdpb.Command{Quota: &quota}, &etcdpb.Command{RetentionMs: &retention}, &etcdpb.Command{Quota: &quota, RetentionMs: &retention})
+}
+
 // Query returns a query that Model.Query answers. Its page is a whole range, which is valid.
 func (g Generator) Query() *etcdpb.Query {
 	switch g.Rand.IntN(10) {

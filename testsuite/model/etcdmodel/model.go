@@ -20,12 +20,17 @@ type Model struct {
 	leases             map[int64]lease
 	// now is the lease time, and margin is added to it when a TTL starts.
 	now, margin time.Duration
+	// old is set below feature level 9.
+	old bool
+	settings
 }
 
 // revision has all keys as they were at a revision, and the changes that it made.
 type revision struct {
 	keys   map[string]*etcdpb.KeyValue
 	events []*etcdpb.Event
+	// written is the lease time of the changes.
+	written time.Duration
 }
 
 // lease has a TTL in seconds, and a deadline in milliseconds of lease time.
@@ -34,6 +39,30 @@ type lease struct{ ttl, deadline int64 }
 // New returns an empty keyspace at revision 1. A lease lasts margin longer than its TTL.
 func New(margin time.Duration) *Model {
 	return &Model{history: make([]revision, 1), first: 1, compacted: -1, leases: map[int64]lease{}, margin: margin}
+}
+
+// NewOld is like New for a keyspace at feature level 8.
+func NewOld(margin time.Duration) *Model {
+	m := New(margin)
+	m.old = true
+	return m
+}
+
+// Upgrade raises the feature level to 9, from which on a watch can start at the current revision.
+func (m *Model) Upgrade() {
+	m.old = false
+	m.leaveDropBehind()
+}
+
+// leaveDropBehind makes sure that the current revision is not one whose events are missing.
+func (m *Model) leaveDropBehind() {
+	switch {
+	case m.old || m.dropped != m.Revision():
+	case m.dropped == m.first: // No client of the old cluster has come near this revision.
+		m.dropped--
+	default:
+		m.history = append(m.history, revision{written: m.now})
+	}
 }
 
 // Clone returns a copy that later commands do not change.
@@ -49,7 +78,12 @@ func (m *Model) Revision() int64 { return m.first + int64(len(m.history)) - 1 }
 func (m *Model) newest() *revision { return &m.history[len(m.history)-1] }
 
 // StartAt gives a keyspace that has no history the first revision of a restored cluster.
-func (m *Model) StartAt(first int64) { m.first, m.compacted, m.dropped = first, first, first }
+func (m *Model) StartAt(first int64) {
+	m.first = first
+	m.compacted = first
+	m.dropped = first
+	m.leaveDropBehind()
+}
 
 // Dropped returns the revision of the last drop, which has no events, or 0.
 func (m *Model) Dropped() int64 { return m.dropped }
@@ -113,8 +147,12 @@ func (m *Model) Apply(c *etcdpb.Command) *etcdpb.Reply {
 		}
 	case c.Drop:
 		m.history = append(m.history, revision{})
-		m.compacted, m.dropped = m.Revision(), m.Revision()
+		m.dropped = m.Revision()
+		m.leaveDropBehind()
+		m.compacted = m.Revision()
 		clear(m.leases)
+	case c.Quota != nil || c.RetentionMs != nil:
+		reply.Failure = m.configure(c)
 	default:
 		reply.Failure = etcdpb.Failure_MALFORMED
 	}
@@ -147,6 +185,9 @@ func (m *Model) Query(q *etcdpb.Query) *etcdpb.Reply {
 // leases and keys, and returns their IDs.
 func (m *Model) Advance(now time.Duration, budget int) (expired []int64) {
 	m.now = now
+	if budget > 0 {
+		m.noteOutdated()
+	}
 	for _, id := range m.Leases() {
 		if budget > 0 && m.leases[id].deadline <= now.Milliseconds() {
 			budget -= 1 + len(m.keysOf(id))
@@ -170,6 +211,8 @@ func (m *Model) compact(revision int64) etcdpb.Failure {
 
 func (m *Model) checkGrant(req *etcdpb.LeaseGrantRequest) etcdpb.Failure {
 	switch _, exists := m.leases[req.ID]; {
+	case m.full:
+		return etcdpb.Failure_QUOTA_EXCEEDED
 	case req.ID == 0:
 		return etcdpb.Failure_LEASE_NOT_FOUND
 	case req.TTL > 9e9:

@@ -34,7 +34,7 @@ type txn struct {
 }
 
 func (m *Model) begin() *txn {
-	t := &txn{m, revision{keys: map[string]*etcdpb.KeyValue{}}}
+	t := &txn{m, revision{keys: map[string]*etcdpb.KeyValue{}, written: m.now}}
 	maps.Copy(t.next.keys, m.newest().keys)
 	return t
 }
@@ -55,8 +55,12 @@ func (m *Model) execute(op *etcdpb.RequestOp) (*etcdpb.ResponseOp, etcdpb.Failur
 		return nil, f
 	}
 	t := m.begin()
-	defer t.commit()
-	return t.run(op), etcdpb.Failure_SUCCESS
+	resp := t.run(op)
+	if m.full && slices.ContainsFunc(t.next.events, func(e *etcdpb.Event) bool { return e.Type == etcdpb.Event_PUT }) {
+		return nil, etcdpb.Failure_QUOTA_EXCEEDED
+	}
+	t.commit()
+	return resp, etcdpb.Failure_SUCCESS
 }
 
 func (t *txn) run(op *etcdpb.RequestOp) *etcdpb.ResponseOp {

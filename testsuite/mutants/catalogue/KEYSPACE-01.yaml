@@ -6,10 +6,10 @@ oracles: [keyspaces/watch, liveness]
 edits:
   - package: kv/keyspace
     func: space.sweep
-    old: 'var passed []change'
+    old: 'k.swept, k.debt = end, k.debt-paid'
     new: |-
-      var passed []change
-      _ = k.scan(end.key(), position{revision: k.horizon + 1}.key(), func(record string, value []byte) (bool, error) {
+      k.swept, k.debt = end, k.debt-paid
+      _ = k.scan(position{revision: k.horizon}.key(), position{revision: k.horizon + 1}.key(), func(record string, value []byte) (bool, error) {
         if c, _ := decodeChange(record, value); !c.head.exists() {
           k.set(record, nil)
         }

@@ -7,8 +7,8 @@ quick: true
 edits:
   - package: kv/keyspace
     func: Set.atomically
-    old: 'k.set(kindState, appendNumbers(make([]byte, 0, 64), k.fields()))'
+    old: 'k.set(kindState, k.encode())'
     new: |-
       stored := k.state
       stored.revision = before.revision
-      k.set(kindState, appendNumbers(nil, stored.fields()))
+      k.set(kindState, stored.encode())

@@ -49,12 +49,15 @@ func (d *driver) Start() {
 	}
 	for i := range d.calls {
 		switch c := &d.calls[i]; c.Op {
-		case Write, Drop:
+		case Write, Drop, Set:
 			d.run.InjectAt(c.At, c.Client, func(client *workload.Client) {
 				g := d.generator(c)
 				w := &write{keyspace: c.Keyspace, command: g.Command(), noSession: g.Rand.IntN(8) == 0}
-				if c.Op == Drop {
+				switch c.Op {
+				case Drop:
 					w.command = &etcdpb.Command{Drop: true}
+				case Set:
+					w.command = g.Settings()
 				}
 				d.write(client, w)
 			})
@@ -79,9 +82,11 @@ func (d *driver) Healed() {
 	}
 }
 
-// Final implements workload.Finisher. Each keyspace must accept a write.
+// Final implements workload.Finisher. Each keyspace must execute a write.
 func (d *driver) Final() {
 	for i := 0; d.replay != nil && i < len(d.names); i++ {
+		clear(d.space(d.names[i]).audited)
+		d.auditReplicas(d.names[i])
 		d.writeFinal(d.names[i])
 	}
 }

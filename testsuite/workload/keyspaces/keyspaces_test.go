@@ -17,6 +17,7 @@ func TestRunsReachTheRareStatesOfLeasesRangesAndWatches(t *testing.T) {
 	missing := []string{
 		"commands executed", "reads checked", "leases expired", "ranges restarted", "watch events checked", "watch fragments",
 		"watches resumed", "watches compacted", "queries of lagging watches", "progress notifications checked",
+		"replicas audited", "automatic compactions", "writes beyond the quota", "alarms cleared", "upgrades with a history",
 	}
 	for seed := uint64(1); len(missing) > 0; seed++ {
 		require.Less(t, seed, uint64(100), "no run had %q", missing)

@@ -41,10 +41,12 @@ type replay struct {
 
 // partition has a model of every keyspace, because it is not known in advance which it holds.
 type partition struct {
-	leaseTime time.Duration
-	level     uint64
-	restored  bool
-	spaces    map[string]*space
+	reference *reference
+	// index is that of the last committed entry.
+	index    uint64
+	level    uint64
+	restored bool
+	spaces   map[string]*space
 }
 
 // space is a keyspace of a partition.
@@ -53,12 +55,17 @@ type space struct {
 	states []state
 	// terms has the last grant or renewal of each lease.
 	terms map[int64]term
+	// audited has the last audit of each node.
+	audited map[int]audited
 }
 
 // state is the state of a keyspace from a log index on.
 type state struct {
 	index uint64
 	*etcdmodel.Model
+	// summary is that of the reference. sweeps counts the entries that have made its history smaller.
+	summary *etcdpb.Summary
+	sweeps  int
 }
 
 // term is a TTL, and the time at which a client began to ask for it.
@@ -86,10 +93,12 @@ func (o *replay) count(what string, n int) { o.run.Oracle.Count("keyspace "+what
 func (o *replay) partition(id uint64) *partition {
 	id = max(id, 1)
 	if o.partitions[id] == nil {
-		o.partitions[id] = &partition{spaces: map[string]*space{}}
+		p := &partition{reference: newReference(), spaces: map[string]*space{}}
 		for _, name := range o.names {
-			o.partitions[id].spaces[name] = &space{states: []state{{0, etcdmodel.New(machine.LeaseResolution)}}, terms: map[int64]term{}}
+			first := state{Model: etcdmodel.NewOld(machine.LeaseResolution), summary: p.reference.summary(name)}
+			p.spaces[name] = &space{states: []state{first}, terms: map[int64]term{}, audited: map[int]audited{}}
 		}
+		o.partitions[id] = p
 	}
 	return o.partitions[id]
 }
@@ -106,13 +115,23 @@ func (o *replay) space(name string) *space { return o.partition(o.home[name]).sp
 // newest returns the committed state.
 func (k *space) newest() *etcdmodel.Model { return k.states[len(k.states)-1].Model }
 
+// at returns the state after an entry.
+func (k *space) at(index uint64) state {
+	return k.states[sort.Search(len(k.states), func(i int) bool { return k.states[i].index > index })-1]
+}
+
 // next adds the state of an entry, which begins as a copy of the last one.
 func (k *space) next(index uint64) *etcdmodel.Model {
-	k.states = append(k.states, state{index, k.newest().Clone()})
+	next := k.states[len(k.states)-1]
+	next.index = index
+	next.Model = next.Clone()
+	k.states = append(k.states, next)
 	return k.newest()
 }
 
 func (o *replay) committed(e *oracle.CommittedEntry) {
+	p := o.partition(e.Group)
+	p.index = e.Entry.Index
 	if e.Entry.Kind != raft.EntryNormal || e.Result.Status != machine.StatusOK || e.Result.Duplicate {
 		return
 	}
@@ -121,7 +140,47 @@ func (o *replay) committed(e *oracle.CommittedEntry) {
 	case c.Kind == machine.CmdKeyspace:
 		o.execute(e, c.Keyspace)
 	default:
-		o.maintain(o.partition(e.Group), e.Entry.Index, &c)
+		o.maintain(p, e.Entry.Index, &c)
+	}
+	for _, name := range o.names {
+		o.follow(p, name)
+	}
+}
+
+// follow completes the state that the last entry has added, if any.
+func (o *replay) follow(p *partition, name string) {
+	states := p.spaces[name].states
+	s := &states[len(states)-1]
+	if s.index != p.index {
+		return
+	}
+	before := s.summary
+	s.summary = p.reference.summary(name)
+	watchable := s.FirstWatchable()
+	if err := s.Follow(s.summary); err != nil {
+		o.violate("summary", "after entry %d, %v", p.index, err)
+	}
+	if s.FirstWatchable() > watchable {
+		o.count("automatic compactions", 1)
+	}
+	if s.summary.HistoryBytes < before.HistoryBytes {
+		s.sweeps++
+	}
+	if before.Full && !s.summary.Full && before.Quota == s.summary.Quota {
+		o.count("alarms cleared", 1)
+	}
+	if len(states)%auditEvery == 0 && p == o.partition(o.home[name]) {
+		o.auditReplicas(name)
+	}
+}
+
+func (o *replay) upgrade(p *partition) {
+	p.reference.inBatch(p.reference.Upgrade)
+	for _, name := range o.names {
+		p.spaces[name].next(p.index).Upgrade()
+		if p.reference.summary(name).HistoryBytes > 0 {
+			o.count("upgrades with a history", 1)
+		}
 	}
 }
 
@@ -130,17 +189,26 @@ func (o *replay) maintain(p *partition, index uint64, c *machine.Command) {
 	switch {
 	case c.Kind == machine.CmdRaiseLevel:
 		p.level = max(p.level, c.Seq)
+		if p.level >= feature.LevelQuotas && !p.reference.Upgraded {
+			o.upgrade(p)
+		}
 	case c.Kind == machine.CmdEndRestore && !p.restored:
 		// The backups of the simulation have no keyspaces, and clients wait for the restore.
 		p.restored = true
-		for i := 0; i < len(o.names) && p.level >= feature.LevelKeyspaces; i++ {
-			p.spaces[o.names[i]].next(index).StartAt(keyspace.Floor(0, min(c.Seq, machine.MaxRestoreBase)))
+		if p.level < feature.LevelKeyspaces {
+			return
+		}
+		wall := min(c.Seq, machine.MaxRestoreBase)
+		p.reference.inBatch(func(w keyspace.Writer) error { return p.reference.Raise(wall, c.Session, p.reference.now, w) })
+		for _, name := range o.names {
+			p.spaces[name].next(index).StartAt(keyspace.Floor(0, wall))
 		}
 	case c.Kind == machine.CmdAdvanceLeaseTime:
-		p.leaseTime += min(time.Duration(c.Seq), machine.MaxAdvance)
+		budget := int(min(c.Acked-1, uint64(o.maxSweep)))
+		p.reference.advance(min(time.Duration(c.Seq), machine.MaxAdvance), budget)
 		for _, name := range o.names {
 			k := p.spaces[name]
-			for _, id := range k.next(index).Advance(p.leaseTime, int(min(c.Acked-1, uint64(o.maxSweep)))) {
+			for _, id := range k.next(index).Advance(p.reference.now.Lease, budget) {
 				o.checkExpiry(name, id, k.terms[id])
 			}
 		}
@@ -169,6 +237,10 @@ func (o *replay) execute(e *oracle.CommittedEntry, part *machine.KeyspacePart) {
 	}
 	k := o.spaceIn(e.Group, w.keyspace)
 	w.reply = k.next(e.Entry.Index).Apply(w.command)
+	o.partition(e.Group).reference.execute(part)
+	if w.reply.Failure == etcdpb.Failure_QUOTA_EXCEEDED {
+		o.count("writes beyond the quota", 1)
+	}
 	for _, l := range w.reply.Leases {
 		k.terms[l.ID] = term{time.Duration(l.TTL) * time.Second, w.began}
 	}
@@ -195,8 +267,7 @@ func (o *replay) checkWrite(w *write, done *core.Completion) {
 func (o *replay) checkRead(name string, committed []uint64, r *core.Result) *etcdmodel.Model {
 	o.count("reads checked", 1)
 	o.run.Oracle.ObserveRead(committed, r.Partition, r.Index)
-	states := o.spaceIn(r.Partition, name).states
-	return states[sort.Search(len(states), func(i int) bool { return states[i].index > r.Index })-1].Model
+	return o.spaceIn(r.Partition, name).at(r.Index).Model
 }
 
 func (o *replay) compare(aspect string, request fmt.Stringer, got, want proto.Message) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -23,12 +24,14 @@ type Call struct {
 	Pause time.Duration `json:"pause,omitempty"`
 }
 
-// The values of Call.Op. All but the first three concern the client's watch stream.
+// The values of Call.Op. All but the first four concern the client's watch stream.
 const (
 	Write = "write"
 	Read  = "read"
 	// Drop is the write that empties a keyspace.
 	Drop = "drop"
+	// Set is the write that changes the quota or the retention time.
+	Set = "set"
 	// Watch creates a watch, and Cancel ends one.
 	Watch  = "watch"
 	Cancel = "cancel"
@@ -100,7 +103,20 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 			calls = append(calls, Call{At: max(0, min((from+length).Round(time.Microsecond), p.HealAt)), Client: 1, Keyspace: names[0], Op: Drop})
 		}
 	}
-	w.Add(p, calls...)
+	w.Add(p, append(calls, drawSettings(s, calls)...)...)
+	// Few upgrades would otherwise start at a level that has keyspaces.
+	if p.Upgrade != nil && s.IntN(2) == 0 {
+		p.Upgrade.From = feature.LevelKeyspaces
+	}
+}
+
+// drawSettings returns changes of the settings, at the times of some of the calls.
+func drawSettings(s *rand.Rand, calls []Call) (changes []Call) {
+	for range plan.Pick(s, 0, 0, 3, 10) {
+		c := plan.Pick(s, calls...)
+		changes = append(changes, Call{At: c.At, Client: c.Client, Keyspace: c.Keyspace, Op: Set, Seed: s.Uint32()})
+	}
+	return changes
 }
 
 func (w definition) Validate(p *plan.Plan) error {
@@ -108,7 +124,7 @@ func (w definition) Validate(p *plan.Plan) error {
 		switch err := keyspace.CheckName(c.Keyspace); {
 		case err != nil:
 			return w.Errorf(i, "%w", err)
-		case c.Op != Write && c.Op != Read && c.Op != Drop && !slices.Contains(streamOps, c.Op):
+		case c.Op != Write && c.Op != Read && c.Op != Drop && c.Op != Set && !slices.Contains(streamOps, c.Op):
 			return w.Errorf(i, "unknown op %q", c.Op)
 		case c.Pause < 0:
 			return w.Errorf(i, "pause must not be negative")

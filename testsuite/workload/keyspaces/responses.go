@@ -185,7 +185,7 @@ func (w *watcher) advance(aspect string, x *watch, resp *etcdpb.WatchResponse, e
 		w.wrong(aspect, resp, "the watch {%v} is at revision %d, and the keyspace at %d", x, x.next, m.Revision())
 	case x.next <= m.Dropped() && m.Dropped() <= revision:
 		w.wrong(aspect, resp, "the keyspace was dropped at revision %d", m.Dropped())
-	case !slices.EqualFunc(events, want, func(a, b *etcdpb.Event) bool { return proto.Equal(a, b) }):
+	case !m.SameEvents(events, want):
 		w.wrong(aspect, resp, "from revision %d on, the watch {%v} must receive %v", x.next, x, want)
 	}
 	x.next = revision + 1
