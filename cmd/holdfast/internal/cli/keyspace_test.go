@@ -47,10 +47,11 @@ func TestOperatorsImportListAndDropKeyspaces(t *testing.T) {
 		"lease 3824579473001724169": `7200s []`,
 	}, k.Contents())
 	require.Equal(t, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), Revision: 9}}).Failure)
+	k.RequireWatchable()
 	require.EqualValues(t, 11, k.Put("a", "3", 0))
 	require.Len(t, k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: 11}, PrevKv: true}}).Events, 1)
 	require.Empty(t, p.output("scan"))
-	p.fail(t, exit.Denied, "`holdfast keyspace drop k8s`", "import", "--keyspace", "k8s", etcdDump)
+	p.fail(t, exit.Denied, "another name", "import", "--keyspace", "k8s", etcdDump)
 
 	p.output("import --keyspace other " + etcdDump)
 	require.Equal(t, "k8s\nother\n", p.output("keyspace list -o raw"))
@@ -58,17 +59,44 @@ func TestOperatorsImportListAndDropKeyspaces(t *testing.T) {
 	require.Regexp(t, `"revision": ?11,\s*"compacted": ?10,\s*"keys": ?4,\s*"leases": ?2,`, p.output("keyspace list -o json"))
 	p.fail(t, exit.Denied, "", "keyspace", "list", "--token-file", token)
 	p.fail(t, exit.Denied, "", "keyspace", "drop", "k8s", "--accept-data-loss", "--token-file", token)
+	p.fail(t, exit.Denied, "", "keyspace", "set", "k8s", "--quota", "off", "--token-file", token)
 	p.fail(t, exit.Usage, "has 4 keys and 2 leases (nothing was changed)", "keyspace", "drop", "k8s")
 	p.fail(t, exit.Usage, "lowercase", "keyspace", "drop", "K8s", "--accept-data-loss")
 	p.fail(t, exit.NotFound, "there is no keyspace k9s", "keyspace", "drop", "k9s", "--accept-data-loss")
 	require.Len(t, k.Contents(), 6)
 	require.Equal(t, "Dropped keyspace k8s with 4 keys and 2 leases.\n", p.output("keyspace drop k8s --accept-data-loss"))
 	require.Empty(t, k.Contents())
+	k.RequireWatchable()
 	require.Len(t, testnode.Keyspace{T: t, Client: k.Client, Name: "other"}.Contents(), 6)
 
 	out, talk := p.succeed(t, "import", "--keyspace", "k8s", etcdDump, "-o", "json")
-	require.JSONEq(t, `{"keyspace":"k8s","keys":4,"leases":2,"revision":13}`, out)
+	require.JSONEq(t, `{"keyspace":"k8s","keys":4,"leases":2,"revision":15}`, out)
 	require.Contains(t, talk, "never goes back")
+}
+
+func TestSettingsOfAKeyspaceLastUntilTheyAreTurnedOff(t *testing.T) {
+	p := newProgram(t)
+	k := testnode.Keyspace{T: t, Client: p.Client, Name: "pg"}
+	out, talk := p.succeed(t, "keyspace", "set", "pg", "--history", "1h")
+	require.Equal(t, "Keyspace pg: quota off, history 1h0m0s.\n", out)
+	require.Contains(t, talk, "Check its name")
+	k.Put("a", strings.Repeat("v", 2048), 0)
+	out, talk = p.succeed(t, "keyspace", "set", "pg", "--quota", "2KiB", "-o", "json")
+	require.JSONEq(t, `{"name":"pg","quota":2048,"retention_ms":3600000,"full":true}`, out)
+	require.Contains(t, talk, "now rejects puts")
+	require.Regexp(t, `2.0 KiB +1h0m0s +yes`, p.output("keyspace list"))
+	require.Equal(t, etcdpb.Failure_QUOTA_EXCEEDED, k.Do(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: 1}}).Failure)
+
+	p.output("keyspace drop pg --accept-data-loss")
+	p.output("import --keyspace pg " + etcdDump)
+	require.Regexp(t, `"quota": ?2048,\s*"retention_ms": ?3600000,\s*"full": ?false`, p.output("keyspace list -o json"))
+	require.Equal(t, "Keyspace pg: quota off, history off.\n", p.output("keyspace set pg --quota off --history 0"))
+
+	p.fail(t, exit.Usage, "nothing to set", "keyspace", "set", "pg")
+	for _, flag := range []string{"--quota=", "--quota=8", "--quota=8GB", "--quota=-1", "--history=1", "--history=-1h", "--history=1ms", "--history=99999h"} {
+		name, _, _ := strings.Cut(flag, "=")
+		p.fail(t, exit.Usage, name, "keyspace", "set", "pg", flag)
+	}
 }
 
 func TestImportIntoAKeyspaceHandlesMissingLeases(t *testing.T) {

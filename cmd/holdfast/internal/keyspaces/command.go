@@ -21,6 +21,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
+const listHint = "`holdfast keyspace list` shows the keyspaces"
+
 // commands holds what the commands share.
 type commands struct {
 	connect.Options
@@ -33,12 +35,12 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 	s := &commands{streams: streams, format: format}
 	c := &cobra.Command{
 		Use:   "keyspace",
-		Short: "List and drop the keyspaces of etcd's API",
-		Long: "List and drop keyspaces, each of which looks like one etcd cluster to its clients. In a secure cluster the commands\n" +
-			"require the certificate of an operator.",
+		Short: "List, limit and drop the keyspaces of etcd's API",
+		Long: "List, limit and drop keyspaces, each of which looks like one etcd cluster to its clients. In a secure cluster the\n" +
+			"commands require the certificate of an operator.",
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	for _, sub := range []*cobra.Command{s.listCommand(), s.dropCommand()} {
+	for _, sub := range []*cobra.Command{s.listCommand(), s.setCommand(), s.dropCommand()} {
 		s.AddFlags(sub, endpoints, 10*time.Second, connect.StallTimeoutHelp)
 		c.AddCommand(sub)
 	}
@@ -56,6 +58,9 @@ type listed struct {
 	Bytes        int64  `json:"bytes"`
 	HistoryBytes int64  `json:"history_bytes"`
 	Loading      bool   `json:"loading"`
+	Quota        int64  `json:"quota"`
+	RetentionMs  int64  `json:"retention_ms"`
+	Full         bool   `json:"full"`
 }
 
 // list returns the keyspace with a name, or all keyspaces in order if name is empty.
@@ -80,7 +85,9 @@ func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
 			}
 			for _, k := range reply.Summaries {
 				if name == "" || k.Name == name {
-					all = append(all, listed{k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading})
+					all = append(all, listed{
+						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full,
+					})
 				}
 			}
 		}
@@ -95,7 +102,8 @@ func (s *commands) listCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List keyspaces",
 		Long: "List the keyspaces that have been served or written to. SIZE counts the current keys and values, and HISTORY what\n" +
-			"a compaction can free. A keyspace that is LOADING serves no clients until its import or update has finished. With\n" +
+			"a compaction can free. A keyspace is FULL while the two reach its QUOTA, and RETENTION is how long it keeps its\n" +
+			"history. A keyspace that is LOADING serves no clients until its import or update has finished. With\n" +
 			"-o raw only the names are printed.",
 		Example: "  holdfast keyspace list",
 		Args:    exit.Args(0, 0),
@@ -120,10 +128,12 @@ func (s *commands) print(all []listed) error {
 	case len(all) == 0:
 		s.streams.Talk("No keyspaces found.")
 	default:
-		return style.Table(s.streams.Out, "NAME\tPARTITION\tREVISION\tCOMPACTED\tKEYS\tLEASES\tSIZE\tHISTORY\tLOADING", func(row func(cells ...any)) {
+		const header = "NAME\tPARTITION\tREVISION\tCOMPACTED\tKEYS\tLEASES\tSIZE\tHISTORY\tQUOTA\tRETENTION\tFULL\tLOADING"
+		yes := map[bool]string{true: "yes"}
+		return style.Table(s.streams.Out, header, func(row func(cells ...any)) {
 			for _, k := range all {
 				row(k.Name, style.NonZero(k.Partition), k.Revision, style.NonZero(uint64(k.Compacted)), style.Count(k.Keys), style.Count(k.Leases),
-					style.Size(k.Bytes), style.Size(k.HistoryBytes), map[bool]string{true: "yes"}[k.Loading])
+					style.Size(k.Bytes), style.Size(k.HistoryBytes), formatQuota(k.Quota), formatRetention(k.RetentionMs), yes[k.Full], yes[k.Loading])
 			}
 		})
 	}
@@ -136,7 +146,7 @@ func (s *commands) dropCommand() *cobra.Command {
 		Use:   "drop NAME",
 		Short: "Delete all keys and leases of a keyspace",
 		Long: "Delete all keys and leases of a keyspace, and its history. Its watches end as compacted. The empty keyspace stays in\n" +
-			"the list, because its revision must not go back. Without --accept-data-loss, the command only says what would be\n" +
+			"the list, with its revision and its settings. Without --accept-data-loss, the command only says what would be\n" +
 			"lost. It exits with 3 if there is no such keyspace.",
 		Example: "  holdfast keyspace drop staging --accept-data-loss",
 		Args:    exit.Args(1, 1),
@@ -148,7 +158,6 @@ func (s *commands) dropCommand() *cobra.Command {
 }
 
 func (s *commands) drop(ctx context.Context, name string, accepted bool) error {
-	const listHint = "`holdfast keyspace list` shows the keyspaces"
 	if err := keyspace.CheckName(name); err != nil {
 		return exit.Usagef(listHint, "%w", err)
 	}

@@ -71,10 +71,19 @@ func (k Keyspace) Contents() map[string]string {
 	return all
 }
 
+// RequireWatchable checks that a watch can start at the current revision (ETCD-11).
+func (k Keyspace) RequireWatchable() {
+	k.T.Helper()
+	now := k.Must(&etcdpb.Query{})
+	require.LessOrEqual(k.T, now.Compacted, now.Revision, k.Name)
+	k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: now.Revision}}})
+}
+
 // RequireRaised checks that the revision has risen far above an old one, that it has at most 13
 // digits, and that the old one can be neither read nor watched (ETCD-7).
 func (k Keyspace) RequireRaised(old int64) {
 	k.T.Helper()
+	k.RequireWatchable()
 	revision := k.Summary().Revision
 	require.Greater(k.T, revision, old+1e8, k.Name)
 	require.Less(k.T, revision, int64(1e13), k.Name)
