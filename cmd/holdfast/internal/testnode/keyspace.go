@@ -3,6 +3,7 @@ package testnode
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
@@ -47,16 +48,25 @@ func (k Keyspace) Grant(id, seconds int64) {
 	k.Must(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: id, TTL: seconds}})
 }
 
+// Limit sets the quota and the retention time.
+func (k Keyspace) Limit(quota int64, retention time.Duration) {
+	k.T.Helper()
+	k.Must(&etcdpb.Command{Quota: &quota, RetentionMs: proto.Int64(retention.Milliseconds())})
+}
+
 // Summary describes the keyspace.
 func (k Keyspace) Summary() *etcdpb.Summary {
 	k.T.Helper()
 	return k.Must(&etcdpb.Query{Summary: true}).Summaries[0]
 }
 
-// Contents describes all keys, and all leases under names such as "lease 7".
+// Contents describes all keys, all leases under names such as "lease 7", and any settings.
 func (k Keyspace) Contents() map[string]string {
 	k.T.Helper()
 	all := map[string]string{}
+	if s := k.Summary(); s.Quota != 0 || s.RetentionMs != 0 {
+		all["settings"] = fmt.Sprintf("quota=%d retention=%dms", s.Quota, s.RetentionMs)
+	}
 	for from := []byte{0}; len(from) > 0; {
 		reply := k.Must(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: from, RangeEnd: []byte{0}}})
 		for _, kv := range reply.Op.GetResponseRange().GetKvs() {
