@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/peer"
@@ -32,6 +34,10 @@ type Tuning struct {
 	WatchResponseBytes int
 	// RedisAtOnce is redis.Config.MaxAtOnce.
 	RedisAtOnce int
+	// Etcd has the limits of the ports of keyspaces.
+	Etcd etcd.Limits
+	// OwnClient may change the configuration of the node's own client.
+	OwnClient func(*client.Config)
 	// MaxLevel is the highest feature level that the node supports.
 	MaxLevel uint64
 	// Clock replaces the clock of the event loop. With read leases it must continue while the
