@@ -117,6 +117,7 @@ func (o *options) keyspaces() ([]server.Keyspace, error) {
 		return nil, nil
 	}
 	k, err := serve.ParseKeyspace(o.etcd, o.secure, false, "")
+	k.Confirmed = true // dev has no --etcd-confirm
 	return []server.Keyspace{k}, err
 }
 

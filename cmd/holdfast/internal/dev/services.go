@@ -95,13 +95,13 @@ func (s *services) startEtcd(ctx context.Context, c *Cluster, o *options) error 
 	}
 	s.etcd = l.Addr().String()
 	own := service.New(service.Config{Client: client.Config{Endpoints: c.Endpoints()}})
-	server := etcd.Start(etcd.Config{
+	// It stops with its service.
+	etcd.Start(etcd.Config{
 		Keyspaces: []etcd.Keyspace{{Name: keyspaces[0].Name, Listener: l, URL: "http://" + s.etcd}},
 		Service:   own, Node: 1, Cluster: clusterName, Logger: c.log,
 	})
 	s.running.Go(func() {
 		<-ctx.Done()
-		server.Stop(context.WithoutCancel(ctx))
 		own.Stop(context.WithoutCancel(ctx))
 	})
 	return nil
