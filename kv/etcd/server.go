@@ -191,9 +191,6 @@ func (s *Server) Disconnect() { s.stopPorts(s.stopping) }
 // Wait implements service.FrontEnd.
 func (s *Server) Wait() { s.running.Wait() }
 
-// Stop stops the service, and with it the server.
-func (s *Server) Stop(ctx context.Context) { s.cfg.Service.Stop(ctx) }
-
 // stopPorts lets the calls of all keyspaces finish until ctx ends.
 func (s *Server) stopPorts(ctx context.Context) {
 	var stopping sync.WaitGroup

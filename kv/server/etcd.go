@@ -2,14 +2,21 @@ package server
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"net"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/service"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 // Keyspace is an address at which a node serves a keyspace to etcd's clients.
@@ -74,6 +81,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
+		ReadLocal: s.readLocalKeyspace, Limits: s.cfg.Tuning.Etcd,
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
 		Secure:   s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
@@ -102,4 +110,36 @@ func (s *Server) closeEtcdListeners() {
 	for _, k := range s.keyspaces {
 		_ = k.Listener.Close() // nothing was served on it
 	}
+}
+
+// readLocalKeyspace is etcd.Config.ReadLocal.
+func (s *Server) readLocalKeyspace(ctx context.Context, name []byte, query *etcdpb.Query) (_ *etcdpb.Reply, err error) {
+	partition := node.TheGroup
+	err = s.loop.Call(ctx, func() {
+		if t := s.node.Table(); t != nil && t.Cluster.Partitions > 0 {
+			partition = raft.GroupID(t.Cluster.Partition(name))
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := s.engine.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, snapshot.Close()) }()
+	stored, err := machine.ReadKeyspaces(snapshot, partition)
+	if err != nil || stored.Index == 0 {
+		return nil, err
+	}
+	encoded, err := proto.Marshal(query)
+	if err != nil {
+		return nil, err
+	}
+	encoded, _, err = stored.Query(name, encoded, keyspace.Now{})
+	if err != nil {
+		return nil, err
+	}
+	reply := &etcdpb.Reply{}
+	return reply, proto.Unmarshal(encoded, reply)
 }

@@ -350,6 +350,9 @@ func (s *Server) serviceConfig() service.Config {
 	if s.redisListener != nil {
 		cfg.AttemptTimeout = cmp.Or(s.cfg.redisAttemptTimeout, redis.AttemptTimeout(s.cfg.RedisTimeout))
 	}
+	if adjust := s.cfg.Tuning.OwnClient; adjust != nil {
+		adjust(&cfg.Client)
+	}
 	return cfg
 }
 
