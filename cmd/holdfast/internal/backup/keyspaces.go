@@ -28,6 +28,9 @@ func decodeRecord(e *backup.Entry) (*etcdpb.Record, error) {
 // count verifies a record of a keyspace, and counts it. Each keyspace has one with its revision.
 func (r *restored) count(e *backup.Entry) error {
 	record, err := decodeRecord(e)
+	if record.GetQuota() != 0 || record.GetRetentionMs() != 0 {
+		r.hasKeyspaceSettings = true
+	}
 	switch {
 	case record.GetKv() != nil:
 		r.KeyspaceKeys++
@@ -51,8 +54,15 @@ func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
 		return nil
 	}
 	t, err := r.target(ctx)
-	if err != nil || t.level >= feature.LevelKeyspaces {
+	if err != nil {
 		return err
+	}
+	if t.level == feature.LevelKeyspaces && r.result.hasKeyspaceSettings {
+		r.warn("the cluster has feature level %d, so the quotas and retention times of keyspaces are not restored: "+
+			"set them again after `holdfast cluster upgrade`", t.level)
+	}
+	if t.level >= feature.LevelKeyspaces {
+		return nil
 	}
 	return rejection(fmt.Sprintf("the backup has %s of etcd's API, which requires feature level %d, and the cluster has level %d",
 		plural.Of(r.result.Keyspaces, "keyspace"), feature.LevelKeyspaces, max(t.level, feature.LevelFirst)), upgradeHint)

@@ -88,6 +88,7 @@ func TestKeyspacesAreBackedUpAndRestored(t *testing.T) {
 	a := old.keyspace("a")
 	old.fill("big", 5000)
 	a.Grant(7, 3600)
+	a.Limit(1<<30, time.Hour)
 	a.Grant(-8, 7200)
 	for _, key := range []string{"same", "changed", "changed", "deleted", "lock/{x}/8000000000000001"} {
 		a.Put(key, "1", 0)

@@ -82,6 +82,9 @@ type restored struct {
 	// Users counts the names in the cluster's list, if that was restored.
 	Users    int      `json:"users,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+
+	// hasKeyspaceSettings is set if a keyspace has a quota or a retention time.
+	hasKeyspaceSettings bool
 }
 
 // restoration is one run of `backup restore`.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,6 +54,7 @@ func TestKeyspacesMoveAndAreRecovered(t *testing.T) {
 	for name := range names {
 		k := in(cl, name)
 		k.Grant(1, 3600)
+		k.Limit(1<<30, time.Hour)
 		k.Put("k", "replaced", 0)
 		k.Put("k", name, 1)
 		contents[name] = k.Contents()
