@@ -116,7 +116,7 @@ func (s *keyspaceSurvey) problems() []Problem {
 			out = append(out, Problem{Text: fmt.Sprintf("keyspace %s is closed, because an import or a restore has not finished: "+
 				"wait for `holdfast import` or `holdfast backup restore`, or repeat it if it was interrupted", k.Name)})
 		case keyspaceFull:
-			out = append(out, Problem{Text: fmt.Sprintf("keyspace %s is full (%s), and rejects growth: %s", k.Name, k.share(), k.quotaAdvice())})
+			out = append(out, Problem{Text: fmt.Sprintf("keyspace %s is full (%s), and rejects growth: %s", k.Name, k.share(k.Bytes+k.HistoryBytes), k.quotaAdvice())})
 		}
 	}
 	return out
@@ -126,7 +126,7 @@ func (s *keyspaceSurvey) problems() []Problem {
 func (s *keyspaceSurvey) warnings() (out []string) {
 	for _, k := range s.all {
 		if k.State == keyspaceNearlyFull {
-			out = append(out, fmt.Sprintf("keyspace %s is nearly full (%s): %s", k.Name, k.share(), k.quotaAdvice()))
+			out = append(out, fmt.Sprintf("keyspace %s is nearly full (%s): %s", k.Name, k.share(k.Bytes), k.quotaAdvice()))
 		}
 		if n := len(k.ServedBy); n > 0 && n < len(s.nodes) {
 			out = append(out, fmt.Sprintf("keyspace %s is served only by %s: check --etcd-listen on the others, unless that is intended", k.Name, k.nodes()))
@@ -135,7 +135,7 @@ func (s *keyspaceSurvey) warnings() (out []string) {
 	return out
 }
 
-func (k *Keyspace) share() string { return style.Size(k.Bytes) + " of " + style.Size(k.Quota) }
+func (k *Keyspace) share(used int64) string { return style.Size(used) + " of " + style.Size(k.Quota) }
 
 func (k *Keyspace) quotaAdvice() string {
 	return "raise its quota with `holdfast keyspace set " + k.Name + " --quota SIZE`"
