@@ -150,3 +150,28 @@ func TestNothingIdleDelaysAStop(t *testing.T) {
 	_, err = watch.Recv()
 	require.ErrorContains(t, err, "the node is stopping")
 }
+
+// GRPC-9: clients with tokens keep their idle connections while there is room, and these keep nobody
+// out.
+func TestIdleConnectionsWithoutCertificatesUseFreeSlots(t *testing.T) {
+	const limit, forClients = 4000, 3000
+	conns := NewConns(limit, slog.New(slog.DiscardHandler))
+	connect := func() *conn {
+		raw, _ := net.Pipe()
+		n := conns.add(raw)
+		n.handshakeDone(connUnauthenticated)
+		return n
+	}
+	for range limit {
+		connect()
+	}
+	_, idle := conns.Count()
+	require.Equal(t, forClients, idle)
+	for range forClients {
+		n := connect()
+		require.True(t, n.use() && !n.Disconnected())
+	}
+	clients, idle := conns.Count()
+	require.LessOrEqual(t, idle, minUnauthenticated)
+	require.EqualValues(t, clients+idle, conns.slots.Bytes())
+}

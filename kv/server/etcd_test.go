@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -296,4 +297,32 @@ func testEtcdClientsAreSentElsewhere(t *testing.T) {
 	}
 	survivor.JSON = true
 	requireStatus(t, survivor.Call(t.Context(), etcdtest.Range, everything(), &etcdpb.Empty{}), codes.Unavailable, "etcdserver: no leader")
+}
+
+// Goal: a full keyspace has etcd's error and alarm, stays ready, and recovers by itself.
+func TestQuotaRaisesEtcdsAlarm(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := etcdCluster(t, 1)
+		a := c.etcdClient(1, "a", nil)
+		must(etcd.Send(t.Context(), c.connect(), "a", &etcdpb.Command{Quota: new(int64(5000))}))
+		alarms := func() []*etcdpb.AlarmMember {
+			resp := &etcdpb.AlarmResponse{}
+			require.NoError(t, a.Call(t.Context(), etcdtest.Alarm, &etcdpb.AlarmRequest{}, resp))
+			return resp.Alarms
+		}
+		for _, a.JSON = range []bool{false, true} {
+			etcdPut(t, a, putRequest("k", strings.Repeat("v", 5000)))
+			err := a.Call(t.Context(), etcdtest.Put, putRequest("more", ""), &etcdpb.PutResponse{})
+			requireStatus(t, err, codes.ResourceExhausted, "etcdserver: mvcc: database space exceeded")
+			require.Equal(t, etcdpb.AlarmMember_NOSPACE, alarms()[0].Alarm)
+			require.Contains(t, etcdPage(t, a, "/health", http.StatusServiceUnavailable), "ALARM NOSPACE")
+			etcdPage(t, a, "/health?exclude=NOSPACE", http.StatusOK)
+			etcdPage(t, a, "/readyz", http.StatusOK)
+			require.Contains(t, etcdPage(t, a, "/metrics", http.StatusOK), "\netcd_server_quota_backend_bytes 5000\n")
+			etcdPut(t, c.etcdClient(1, "b", nil), putRequest("k", ""))
+
+			require.NoError(t, a.Call(t.Context(), etcdtest.DeleteRange, &etcdpb.DeleteRangeRequest{Key: []byte("k")}, &etcdpb.Empty{}))
+			c.await("the alarm ends", func() bool { return len(alarms()) == 0 })
+		}
+	})
 }

@@ -1,0 +1,227 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+
+	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+)
+
+// portCluster is a cluster whose nodes each advertise one keyspace at port 2379.
+type portCluster struct {
+	*cluster
+	settings map[env.NodeID]*Keyspace
+}
+
+// startPortCluster starts a node for each name. An empty name stands for no keyspace.
+func startPortCluster(t *testing.T, names ...string) portCluster {
+	c := portCluster{newCluster(t, len(names)), map[env.NodeID]*Keyspace{}}
+	c.tune = func(cfg *Config) {
+		cfg.Partitions = 4
+		if k := c.settings[cfg.Node]; k.Name != "" {
+			cfg.Etcd = []Keyspace{*k}
+		}
+	}
+	for i, name := range names {
+		id := env.NodeID(i + 1)
+		l := c.reservePort()
+		c.reserved[l.Addr().String()] = l
+		c.settings[id] = &Keyspace{Name: name, Address: l.Addr().String(), URL: fmt.Sprintf("http://node%d:2379", id)}
+		c.start(id, true)
+	}
+	c.awaitLevel()
+	return c
+}
+
+// restartAs restarts a node with another name for its keyspace.
+func (c portCluster) restartAs(id env.NodeID, name string) {
+	c.stop(id)
+	c.settings[id].Name = name
+	c.start(id, false)
+}
+
+// write makes one attempt to write through the port of a node.
+func (c portCluster) write(id env.NodeID) error {
+	client := must(etcdtest.Dial(c.settings[id].Address, c.env.dial))
+	defer client.Close()
+	return client.Call(c.t.Context(), etcdtest.Put, putRequest("leader", ""), &etcdpb.PutResponse{})
+}
+
+// GATE-5.
+func TestPortKeepsItsKeyspaceUnlessConfirmed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startPortCluster(t, "pg", "pg", "pg")
+		require.NoError(t, c.write(3), "the first call waits for the verification")
+		c.restartAs(3, "")
+		c.stop(3)
+		c.settings[3].Name = "gp"
+		_, err := Start(c.config(3, false))
+		require.ErrorContains(t, err, `has served keyspace "pg", and would now serve "gp"`)
+		require.ErrorContains(t, err, "--etcd-confirm gp="+etcd.BindingOf("", c.settings[3].Address).Port)
+
+		for _, c.settings[3].Confirmed = range []bool{true, false} {
+			c.start(3, false)
+			require.NoError(t, c.write(3))
+			require.True(t, c.status(3).EtcdPorts[0].Confirmed)
+			c.stop(3)
+		}
+
+		// An older version has left no record. Its announcement counts, although node 3 now differs.
+		require.NoError(t, c.write(1))
+		c.start(3, false)
+		record := c.config(1, false).Dir + "/" + datadir.KeyspacesFile
+		require.NoError(t, os.Remove(record))
+		c.restartAs(1, "typo")
+		requireStatus(t, c.write(1), codes.Unavailable, `where node 1 has served keyspace "pg"`)
+		c.restartAs(1, "pg")
+		require.NoError(t, c.write(1))
+		require.FileExists(t, record)
+	})
+}
+
+// GATE-5.
+func TestNewPortMustAgreeWithOtherNodes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startPortCluster(t, "pg", "", "")
+		require.NoError(t, c.write(1))
+		c.restartAs(3, "gp")
+		requireStatus(t, c.write(3), codes.Unavailable, `where node 1 has served keyspace "pg"`)
+		require.Contains(t, c.status(3).EtcdPorts[0].Refusal, "--etcd-confirm")
+
+		// The mistake has left nothing behind that would have to be confirmed.
+		for _, id := range []env.NodeID{2, 3} {
+			c.restartAs(id, "pg")
+			require.NoError(t, c.write(id))
+		}
+	})
+}
+
+// GATE-5. Method: the nodes of a new cluster verify their ports at the same time.
+func TestNodesThatStartTogetherServeOneKeyspace(t *testing.T) {
+	for _, names := range [][]string{{"gp", "pg", "pg"}, {"pg", "gp", "pg"}, {"a", "b", "c"}, {"pg", "pg", "gp", "gp"}} {
+		runInVirtualTime(t, strings.Join(names, " "), func(t *testing.T) {
+			c := startPortCluster(t, names...)
+			served := map[string]bool{}
+			for range 15 {
+				for id, k := range c.settings {
+					if c.write(id) == nil {
+						served[k.Name] = true
+					}
+				}
+				time.Sleep(time.Second)
+			}
+			require.Len(t, served, 1)
+		})
+	}
+}
+
+// Goal: NAME=A,B does not open an empty keyspace at B, but keeps working for those who meant that.
+func TestAddressWithoutNameNeedsAUsedKeyspace(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startPortCluster(t, "", "", "")
+		c.settings[1].Guessed = true
+		c.restartAs(1, "default")
+		requireStatus(t, c.write(1), codes.Unavailable, "put NAME= before each address")
+		c.restartAs(2, "default")
+		require.NoError(t, c.write(2))
+		c.await("the port is served", func() bool { return c.write(1) == nil })
+	})
+}
+
+func TestSettingsAreComparedWithTheRecord(t *testing.T) {
+	served := func(settings string) (all []datadir.Served) {
+		for setting := range strings.FieldsSeq(settings) {
+			parts := strings.Split(setting, "=")
+			all = append(all, datadir.Served{Keyspace: parts[0], Address: parts[1], URL: "http://" + parts[len(parts)-1]})
+		}
+		return all
+	}
+	// A setting is NAME=ADDRESS or NAME=ADDRESS=ADVERTISED. The first one of now is judged.
+	for name, x := range map[string]struct{ before, now, problem string }{
+		"new host":                {"a=h:1", "a=g:1", ""},
+		"new port":                {"a=h:1", "b=h:2", ""},
+		"new host and name":       {"a=h:1", "b=:1", `served keyspace "a"`},
+		"swapped ports":           {"a=h:1 b=h:2", "a=h:2 b=h:1", `served keyspace "b"`},
+		"one port of two hosts":   {"a=h:1 b=g:1", "b=g:1 a=h:1", ""},
+		"swapped hosts":           {"a=h:1 b=g:1", "b=h:1 a=g:1", `served keyspace "a"`},
+		"swapped URLs":            {"a=h:1=n:8 b=h:2=n:9", "a=h:1=n:9 b=h:2=n:8", `served keyspace "b"`},
+		"URL of another keyspace": {"", "a=h:1=n:2 b=h:2", `that port serves keyspace "b"`},
+		"confirmed mapping":       {"a=h:1=n:2", "a=h:1=n:2 b=h:2=n:3", ""},
+	} {
+		p := &etcdPorts{recorded: served(x.before), current: served(x.now)}
+		problem := p.problem(p.current[0])
+		require.Contains(t, problem, x.problem, name)
+		require.Equal(t, x.problem == "", problem == "", name)
+	}
+}
+
+// GATE-6.
+func TestKeyspaceCannotTakeAllConnections(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, _ := storeCluster(t, 1, func(cfg *Config) {
+			withKeyspaces(cfg)
+			cfg.MaxFiles = 256
+		})
+		all := c.servers[1].cfg.files().etcd
+		leak := func(name string) (watches int) {
+			client := c.etcdClient(1, name, nil)
+			client.JSON = true // Each watch takes a connection.
+			for ; watches < all; watches++ {
+				if _, err := etcdWatch(t, client, &etcdpb.WatchCreateRequest{Key: []byte("k")})(); err != nil {
+					break
+				}
+			}
+			return watches
+		}
+		first := leak("a")
+		second := leak("b")
+		require.Greater(t, first, all/2, "a keyspace can borrow")
+		require.Greater(t, second, all/8)
+		require.Less(t, first+second, all)
+	})
+}
+
+// Goal: while a cluster is being made secure, each client gets URLs that it can use.
+func TestMemberListHasTheSchemeOfItsClient(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		k := newKeyring(t)
+		c := etcdCluster(t, 3)
+		requireScheme := func(scheme string, open func(context.Context, string) (net.Conn, error)) {
+			time.Sleep(5 * time.Second) // for the announcements
+			for id := range c.servers {
+				list := &etcdpb.MemberListResponse{}
+				require.NoError(t, c.etcdClient(id, "a", open).Call(t.Context(), etcdtest.MemberList, &etcdpb.Empty{}, list))
+				require.Len(t, list.Members, 3)
+				for _, m := range list.Members {
+					require.Equal(t, []string{scheme + c.servers[env.NodeID(m.ID)].EtcdAddr("a")}, m.ClientURLs)
+				}
+			}
+		}
+		restart := func(id env.NodeID, optional bool) {
+			c.stop(id)
+			cfg := c.config(id, false)
+			k.certify(&cfg)
+			cfg.TLSOptional = optional
+			c.startWith(cfg)
+		}
+		for _, id := range sortedIDs(c.members) {
+			restart(id, true)
+			requireScheme("http://", nil)
+		}
+		restart(1, false)
+		requireScheme("https://", k.opener(secure.Operator, "o"))
+	})
+}
