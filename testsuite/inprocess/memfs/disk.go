@@ -42,6 +42,8 @@ type Disk struct {
 	tree   *tree
 	hooks  []*Hook
 	stats  Stats
+	// capacity is the size of the disk, or 0 if it has no limit.
+	capacity int64
 }
 
 // NewDisk returns an empty disk. The seed determines what power losses and damage hit.
@@ -90,6 +92,29 @@ func (d *Disk) AddHook(hook Hook) (remove func()) {
 		defer d.mu.Unlock()
 		d.hooks = slices.DeleteFunc(slices.Clone(d.hooks), func(h *Hook) bool { return h == &hook })
 	}
+}
+
+// SetCapacity limits the total size of the files, and lets GetDiskUsage report it. Writes beyond it
+// fail with ENOSPC. It may be less than Used, as if another program had filled the disk.
+func (d *Disk) SetCapacity(bytes int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.capacity = bytes
+}
+
+// Used returns the total size of the files.
+func (d *Disk) Used() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.tree.root.size()
+}
+
+func (n *inode) size() int64 {
+	total := int64(len(n.data))
+	for _, child := range n.entries {
+		total += child.size()
+	}
+	return total
 }
 
 // Stats returns the counters of the disk.

@@ -81,6 +81,10 @@ func (f *file) WriteAt(p []byte, offset int64) (n int, err error) {
 		if !f.writable {
 			return syscall.EBADF
 		}
+		growth := offset + int64(len(p)-len(f.inode.data))
+		if limit := f.mount.disk.capacity; limit > 0 && growth > 0 && f.mount.tree.root.size()+growth > limit {
+			return syscall.ENOSPC
+		}
 		if n = len(p); failure != nil && n > 0 {
 			n = f.mount.disk.random.IntN(n)
 		}

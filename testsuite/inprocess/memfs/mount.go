@@ -252,7 +252,16 @@ func (*Mount) PathJoin(elem ...string) string { return path.Join(elem...) }
 func (*Mount) PathDir(name string) string { return path.Dir(name) }
 
 // GetDiskUsage implements vfs.FS.
-func (*Mount) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, vfs.ErrUnsupported }
+func (m *Mount) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	total := uint64(m.disk.capacity)
+	if total == 0 {
+		return vfs.DiskUsage{}, vfs.ErrUnsupported
+	}
+	used := min(uint64(m.tree.root.size()), total)
+	return vfs.DiskUsage{AvailBytes: total - used, TotalBytes: total, UsedBytes: used}, nil
+}
 
 // Unwrap implements vfs.FS.
 func (*Mount) Unwrap() vfs.FS { return nil }
