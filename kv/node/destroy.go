@@ -64,13 +64,7 @@ func (j *deleteJob) Done() {
 func deleteData(engine env.Engine, id raft.GroupID) error {
 	b := engine.NewBatch()
 	b.DeleteRange(machine.Span(id))
-	if err := engine.Apply(b); err != nil {
-		return err
-	}
-	if r, ok := engine.(env.Reclaimer); ok {
-		r.Reclaim(machine.Span(id))
-	}
-	return nil
+	return engine.Apply(b)
 }
 
 // deleteRemains completes the deletion of a destroyed replica after a crash.

@@ -45,4 +45,8 @@
 //	       read with it. Gaps are only kept in memory.
 //	STO-6  Reads, snapshots and Size do not wait for the syncs of flushes and compactions, and
 //	       neither does Apply until Pebble stalls writes.
+//	STO-7  With PebbleOptions.Reserve, a compaction never fills the disk. It is canceled and
+//	       repeated later, which is not a failure (room.go).
+//	STO-8  Deleted data returns its disk space without further writes, wherever it is a considerable
+//	       part of the tables. The work for that is proportional to the deleted bytes (reclaim.go).
 package storage

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +39,7 @@ type Pebble struct {
 	reclaimer *reclaimer
 	chores    *chores
 	pacer     pacer
+	room      room
 	huge      hugeValues
 	gaps      gapIndex
 
@@ -50,8 +52,6 @@ type Pebble struct {
 var (
 	_ env.Engine = (*Pebble)(nil)
 	_ env.Sizer  = (*Pebble)(nil)
-
-	_ env.Reclaimer = (*Pebble)(nil)
 )
 
 // OpenPebble opens the engine in dir, which is created if necessary. It fails if another process
@@ -61,7 +61,9 @@ func OpenPebble(dir string, fs env.FS, opts PebbleOptions) (*Pebble, error) {
 	if err := p.open(fs); err != nil {
 		return nil, fmt.Errorf("storage: open %s: %w", dir, err)
 	}
-	p.pacer.depth = p.chores.lastDepth
+	// If level 0 has to stay small (fitReserve), writes slow down as much earlier.
+	threshold := p.options(nil).L0CompactionThreshold
+	p.pacer.depth = func() int { return p.chores.lastDepth() * l0Threshold / threshold }
 	p.pacer.sleep = time.Sleep
 	p.ready.Store(true)
 	p.reclaimer.work.Go(p.reclaimAll)
@@ -82,7 +84,8 @@ func (p *Pebble) open(files env.FS) error {
 	if err := env.MakeDir(files, p.dir, 0o755); err != nil {
 		return err
 	}
-	fs := markerFS{tableFS{pebbleFS(files), p.opts.RandomReads}}
+	p.room.fs = pebbleFS(files)
+	fs := markerFS{tableFS{roomFS{p.room.fs, p}, p.opts.RandomReads}}
 	lock, err := pebble.LockDirectory(p.dir, fs)
 	if err != nil {
 		return fmt.Errorf("the data directory is in use by another process, or cannot be locked; "+
@@ -241,6 +244,7 @@ func (p *Pebble) Apply(batch env.Batch) error {
 		return p.fail(fmt.Errorf("apply a batch of %d writes: %w", b.writes, err))
 	}
 	p.applied.Add(1)
+	p.reclaimer.written.Add(uint64(size))
 	p.pacer.wrote(size)
 	return nil
 }
@@ -264,6 +268,7 @@ func (p *Pebble) commit(b *pebble.Batch) error {
 	if err := p.failure(); err != nil {
 		return err
 	}
+	p.room.unflushed.Add(int64(b.Len()))
 	if err := p.gaps.apply(p.db, b); err != nil {
 		return p.fail(fmt.Errorf("apply a batch of %d writes: %w", b.Count(), err))
 	}
@@ -380,12 +385,16 @@ func (b *pebbleBatch) Set(key, value []byte) {
 }
 
 // Delete implements env.Batch.
-func (b *pebbleBatch) Delete(key []byte) { b.wrote(b.b.Delete(key, nil)) }
+func (b *pebbleBatch) Delete(key []byte) {
+	b.engine.noteDelete(key)
+	b.wrote(b.b.Delete(key, nil))
+}
 
 // DeleteRange implements env.Batch.
 func (b *pebbleBatch) DeleteRange(lo, hi []byte) {
 	if bytes.Compare(lo, hi) < 0 {
 		b.ranges = true
+		b.engine.noteRange(lo, hi, math.MaxUint64)
 		b.wrote(b.b.DeleteRange(lo, hi, nil))
 	}
 }

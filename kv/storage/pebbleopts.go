@@ -28,8 +28,12 @@ type PebbleOptions struct {
 	NoWriteStalls bool
 	// MaxOpenFiles bounds open table files, by default 1000.
 	MaxOpenFiles int
-	// ReclaimDelay is how long Reclaim collects deleted ranges, by default 5 seconds.
+	// ReclaimDelay is how long deletions are collected before their space is freed, by default 5
+	// seconds.
 	ReclaimDelay time.Duration
+	// Reserve is the disk space that the engine's owner tries to keep free, or 0. Compactions are
+	// sized to fit into it.
+	Reserve uint64
 	// RandomReads counts the bytes that gets and short scans read from files. The data that
 	// compactions and long scans read is not counted.
 	RandomReads *atomic.Int64
@@ -56,11 +60,13 @@ const (
 	// exist at most: Pebble keeps one for reuse.
 	stopWrites   = 4
 	maxMemTables = stopWrites + 1
+	// l0Threshold is twice the number of sublevels at which level 0 is compacted.
+	l0Threshold = 32
 )
 
 func (o *PebbleOptions) setDefaults() {
 	o.CacheBytes = cmp.Or(o.CacheBytes, DefaultCache)
-	o.MemTableBytes = cmp.Or(o.MemTableBytes, defaultMemTable)
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, min(o.Reserve/16, defaultMemTable), defaultMemTable)
 	o.MaxOpenFiles = cmp.Or(o.MaxOpenFiles, 1000)
 	o.ReclaimDelay = cmp.Or(o.ReclaimDelay, 5*time.Second)
 	if o.RandomReads == nil {
@@ -97,7 +103,7 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		// Pebble's default of 4 compacts as soon as two flushed files overlap, and each time
 		// rewrites everything that they cover. If keys are overwritten often, compacting later
 		// writes less. In exchange, a get checks up to sixteen more filters.
-		L0CompactionThreshold: 32,
+		L0CompactionThreshold: l0Threshold,
 		// With Pebble's default of 64 MiB there is one more level, and each key is rewritten more
 		// often.
 		LBaseMaxBytes: 512 << 20,
@@ -105,6 +111,9 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { p.fail(fmt.Errorf("background work: %w", err)) },
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { p.stalls.Add(1) },
+			FlushEnd:        p.room.flushEnded,
+			CompactionBegin: p.room.compactionBegan,
+			CompactionEnd:   p.room.compactionEnded,
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				p.fail(fmt.Errorf("file %s is damaged: %w", info.Path, info.Details))
 			},
@@ -128,6 +137,7 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 	o.TargetFileSizes[1] = 8 << 20
 	// Flushed files are the same size, so that there are few of them to sync and to keep open.
 	o.TargetFileSizes[0] = 8 << 20
+	fitReserve(o, p.opts.Reserve)
 	return o
 }
 

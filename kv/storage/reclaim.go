@@ -2,33 +2,48 @@ package storage
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
-// maxRewrite limits the live data that is rewritten to drop the garbage, because nothing else is
-// compacted in the meantime.
-const maxRewrite = 1 << 30
+const (
+	// Up to usualRewrite bytes are rewritten to drop a byte of garbage, and up to shortRewrite while
+	// the node is short of space.
+	usualRewrite = 4
+	shortRewrite = 32
+	// upperLevels is about the most that level 0 and the base level hold. Any compaction of a range
+	// may have to rewrite them.
+	upperLevels = 1 << 30
+	// A node is busy if it writes busyRate bytes per second. It then rests restFactor times as long
+	// as it has compacted, since Pebble's own compactions have to keep up, and drop garbage too.
+	busyRate   = 1 << 20
+	restFactor = 20
+)
 
-// reclaimer frees the disk space of deleted ranges.
+// reclaimer frees the disk space of deleted data (STO-8). Pebble only compacts when it is written
+// to, so an idle node would keep that space forever.
 type reclaimer struct {
 	// ctx is canceled when the engine stops.
 	ctx  context.Context
 	stop context.CancelFunc
 	work sync.WaitGroup
-	// wake holds a token when there are new ranges.
-	wake chan struct{}
-
-	mu sync.Mutex
-	// ranges maps the start of each deleted range that may still take space to its end.
-	ranges map[string][]byte
+	// wake holds a token when there is new garbage.
+	wake    chan struct{}
+	garbage garbageMap
+	// written counts the bytes that were applied.
+	written atomic.Uint64
+	// cancelTable ends the wait for the current compaction.
+	cancelTable atomic.Pointer[context.CancelFunc]
 }
 
 func newReclaimer() *reclaimer {
-	r := &reclaimer{ranges: make(map[string][]byte), wake: make(chan struct{}, 1)}
+	r := &reclaimer{wake: make(chan struct{}, 1)}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	return r
 }
@@ -39,63 +54,117 @@ func (r *reclaimer) end() {
 	r.work.Wait()
 }
 
-// Reclaim implements env.Reclaimer. Pebble drops the tables of a deleted range once the deletion is
-// flushed, but not those that also hold something else, though that may be deleted as well. If at
-// least half of everything is garbage, they are rewritten.
-func (p *Pebble) Reclaim(lo, hi []byte) {
-	r := p.reclaimer
-	r.mu.Lock()
-	r.ranges[string(lo)] = slices.Clone(hi)
-	r.mu.Unlock()
-	sleep.Wake(r.wake)
+// skipTable gives up a compaction for which the disk has no room. Another one may fit.
+func (r *reclaimer) skipTable() {
+	if cancel := r.cancelTable.Load(); cancel != nil {
+		(*cancel)()
+	}
 }
+
+// minGarbage returns the least garbage that is worth any work.
+func (p *Pebble) minGarbage() uint64 { return p.opts.MemTableBytes / 32 }
 
 // reclaimAll runs until the engine stops.
 func (p *Pebble) reclaimAll() {
-	for ok := true; ok; {
+	r := p.reclaimer
+	// Pebble needs some time to load the statistics of its tables.
+	if old, _ := p.tables(); len(old) > 0 && sleep.For(r.ctx, p.opts.ReclaimDelay) {
+		p.noteOldGarbage(old)
+	}
+	for {
 		select {
-		case <-p.reclaimer.ctx.Done():
+		case <-r.ctx.Done():
 			return
-		case <-p.reclaimer.wake:
-			ok = sleep.For(p.reclaimer.ctx, p.opts.ReclaimDelay) && p.reclaim()
+		case <-r.wake:
+		}
+		if !sleep.For(r.ctx, p.opts.ReclaimDelay) {
+			return
+		}
+		r.garbage.skip.Store(0)
+		p.reclaim()
+	}
+}
+
+// reclaim compacts the ranges of the tables that have enough garbage. It takes one table at a time,
+// from the lowest level up, so it needs little free space. Pebble reports disk errors itself.
+func (p *Pebble) reclaim() {
+	r := p.reclaimer
+	samples := r.garbage.take()
+	defer r.garbage.putBack(samples)
+	tables, err := p.tables()
+	if err != nil {
+		return
+	}
+	rewrite := uint64(usualRewrite)
+	if p.room.short.Load() {
+		rewrite = shortRewrite
+	}
+	if sumOf(samples) < max(p.minGarbage(), min(sizeOf(tables), upperLevels)/rewrite/2) {
+		return
+	}
+	var flushed bool
+	for i := range slices.Backward(tables) {
+		lo, hi := boundsOf(&tables[i])
+		garbage := within(samples, lo, hi)
+		if sumOf(garbage) == 0 {
+			continue
+		}
+		size, err := p.Size(lo, hi)
+		if err != nil || r.ctx.Err() != nil {
+			return
+		}
+		if sumOf(garbage)*rewrite < size {
+			continue
+		}
+		if !flushed && p.Flush() != nil {
+			return
+		}
+		flushed = true
+		if p.compact(lo, hi) != nil {
+			sleep.Wake(r.wake)
+			continue
+		}
+		for k := range garbage {
+			garbage[k].bytes = 0
 		}
 	}
 }
 
-// reclaim compacts the ranges collected so far, if that is worthwhile. It returns false if the
-// engine is stopping.
-func (p *Pebble) reclaim() bool {
+// compact compacts a range in all levels, and then rests for as long as the node is busy.
+func (p *Pebble) compact(lo, hi []byte) error {
 	r := p.reclaimer
-	r.mu.Lock()
-	ranges := maps.Clone(r.ranges)
-	r.mu.Unlock()
-	if p.Flush() != nil || !sleep.For(r.ctx, p.opts.ReclaimDelay/2) {
-		return false
-	}
-	garbage, lowest, highest := uint64(0), "", []byte(nil)
-	for lo, hi := range ranges {
-		size, err := p.db.EstimateDiskUsage([]byte(lo), hi)
-		if err != nil {
-			return false
-		}
-		garbage += size
-		if lowest == "" || lo < lowest {
-			lowest = lo
-		}
-		if string(hi) > string(highest) {
-			highest = hi
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	r.cancelTable.Store(&cancel)
+	began := time.Now()
+	written := r.written.Load()
+	err := p.db.Compact(ctx, lo, hi, false)
+	rested := time.Now().Add(restFactor * time.Since(began))
+	for time.Now().Before(rested) && !p.room.short.Load() {
+		busy := float64(r.written.Load()-written) > busyRate*time.Since(began).Seconds()
+		began = time.Now()
+		written = r.written.Load()
+		if !busy || !sleep.For(r.ctx, time.Second) {
+			break
 		}
 	}
-	total := p.db.Metrics()
-	live := max(uint64(total.Total().TablesSize), garbage) - garbage
-	worth := garbage > 0 && live <= garbage && live <= maxRewrite
-	if worth && p.db.Compact(r.ctx, []byte(lowest), highest, false) != nil {
-		return false // Pebble reports disk errors itself
+	return err
+}
+
+// tables lists the tables, from level 0 down.
+func (p *Pebble) tables(opts ...pebble.SSTablesOption) ([]pebble.SSTableInfo, error) {
+	levels, err := p.db.SSTables(opts...)
+	return slices.Concat(levels...), err
+}
+
+func sizeOf(tables []pebble.SSTableInfo) (size uint64) {
+	for i := range tables {
+		size += tables[i].Size
 	}
-	if worth || garbage == 0 {
-		r.mu.Lock()
-		maps.DeleteFunc(r.ranges, func(lo string, _ []byte) bool { return ranges[lo] != nil })
-		r.mu.Unlock()
-	}
-	return true
+	return size
+}
+
+// boundsOf returns the range [lo, hi) of a table's keys.
+func boundsOf(t *pebble.SSTableInfo) (lo, hi []byte) {
+	return t.Smallest.UserKey, append(slices.Clip(t.Largest.UserKey), 0)
 }

@@ -3,61 +3,94 @@ package storage_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
-// Goal: the disk space of deleted ranges is given back soon after the flush, with nothing written
-// after it, also where tables hold parts of several ranges. Method: groups of keys of different
-// sizes; delete them one by one, and wait for the tables to go.
-func TestSpaceOfDeletedRangesIsGivenBack(t *testing.T) {
-	for _, size := range []int{2_000, 200_000} {
-		dir := t.TempDir()
-		e := openPebble(t, vfs.Default, dir, storage.PebbleOptions{ReclaimDelay: 100 * time.Millisecond})
-		random := rand.NewChaCha8([32]byte{1})
-		const groups = 4
-		for n := range 40 {
-			apply(t, e, func(b env.Batch) {
-				for g := range groups {
-					value := make([]byte, size)
-					_, _ = random.Read(value)
-					b.Set(fmt.Appendf(nil, "%d/%03d", g, n), value)
-				}
-			})
-			if n%10 == 9 {
-				require.NoError(t, e.Flush())
+const largeValues = 200
+
+var smallReserve = storage.PebbleOptions{Reserve: 4 << 20, NoWriteStalls: true}
+
+func largeKey(n int) []byte { return fmt.Appendf(nil, "large/%03d", n) }
+
+// filledEngine returns an engine that has most of its bytes in few of its keys.
+func filledEngine(t *testing.T, disk *memfs.Disk) *storage.Pebble {
+	e := openPebble(t, disk.Mount(), dataDir, smallReserve)
+	random := rand.NewChaCha8([32]byte{1})
+	for _, n := range rand.New(random).Perm(largeValues) {
+		apply(t, e, func(b env.Batch) {
+			value := make([]byte, 20<<10)
+			_, _ = random.Read(value)
+			b.Set(largeKey(n), value)
+			for i := range 20 {
+				b.Set(fmt.Appendf(nil, "small/%d/%d", n, i), nil)
 			}
-		}
-		before := tableBytes(t, dir)
-		require.Greater(t, before, int64(groups*40*size*9/10))
-		for g := range groups {
-			apply(t, e, func(b env.Batch) { b.DeleteRange(fmt.Appendf(nil, "%d", g), fmt.Appendf(nil, "%d", g+1)) })
-			e.Reclaim(fmt.Appendf(nil, "%d", g), fmt.Appendf(nil, "%d", g+1))
-		}
-		for tableBytes(t, dir) > before/10 { // the test's own time limit is the only one
-			time.Sleep(10 * time.Millisecond)
-		}
-		e.Reclaim([]byte("a"), []byte("b"))
-		require.NoError(t, e.Close(), "what is under way does not hold it up")
-		e.Reclaim([]byte("a"), []byte("b"))
+		})
+		synctest.Wait()
+	}
+	require.NoError(t, e.Flush())
+	synctest.Wait()
+	return e
+}
+
+func deleteEverySecondKey(b env.Batch) {
+	for n := 0; n < largeValues; n += 2 {
+		b.Delete(largeKey(n))
 	}
 }
 
-func tableBytes(t *testing.T, dir string) (sum int64) {
-	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
-	require.NoError(t, err)
-	for _, table := range tables {
-		if info, err := os.Stat(table); err == nil {
-			sum += info.Size()
+// STO-8.
+func TestAnIdleEngineReturnsTheSpaceOfDeletedData(t *testing.T) {
+	for name, deleteHalf := range map[string]func(env.Batch){
+		"keys":      deleteEverySecondKey,
+		"one range": func(b env.Batch) { b.DeleteRange(largeKey(50), largeKey(150)) },
+		"ranges within tables": func(b env.Batch) {
+			for n := 0; n < largeValues; n += 2 {
+				b.DeleteRange(largeKey(n), largeKey(n+1))
+			}
+		},
+	} {
+		for _, restart := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				disk := memfs.NewDisk(1)
+				e := filledEngine(t, disk)
+				before := disk.Used()
+				apply(t, e, deleteHalf)
+				if restart {
+					require.NoError(t, e.Flush())
+					require.NoError(t, e.Close())
+					e = openPebble(t, disk.Mount(), dataDir, smallReserve)
+				}
+				time.Sleep(time.Minute)
+				require.NoError(t, e.Close())
+				require.Less(t, disk.Used(), before*3/4, "%s, restart: %v", name, restart)
+			})
 		}
 	}
-	return sum
+}
+
+// STO-7.
+func TestACompactionWaitsForRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.NewDisk(1)
+		e := filledEngine(t, disk)
+		defer e.Close()
+		before := disk.Used()
+		disk.SetCapacity(before + 30<<10)
+		apply(t, e, deleteEverySecondKey)
+		time.Sleep(time.Minute)
+		require.NoError(t, e.Flush())
+		require.Greater(t, disk.Used(), before*3/4)
+
+		disk.SetCapacity(2 * before)
+		time.Sleep(time.Minute)
+		require.Less(t, disk.Used(), before*3/4)
+	})
 }
