@@ -32,6 +32,9 @@ var (
 	ErrUnavailable = errors.New("unavailable, not applied")
 	// ErrInvalid means that the request was rejected as invalid and was not applied.
 	ErrInvalid = errors.New("invalid request, not applied")
+	// ErrNoSpace means that a write was not applied because it adds data, and a disk of the cluster
+	// is nearly full. Reads and deletions still work. Such an error also matches ErrInvalid.
+	ErrNoSpace = errors.New("a disk is nearly full, not applied")
 	// ErrOverloaded means that the operation was not applied because too many operations are queued
 	// in this client, because the cluster is too busy to meet its deadline, or because it exceeded a
 	// read limit or a watch budget. Such an error also matches ErrUnavailable.
@@ -65,6 +68,8 @@ type Error struct {
 	reason core.Reason
 	// shed is set if the operation has waited too long for its turn.
 	shed bool
+	// noSpace is set if a node has rejected the operation with NO_SPACE.
+	noSpace bool
 }
 
 // Error implements error.
@@ -89,6 +94,8 @@ func (e *Error) Is(target error) bool {
 		return e.Outcome == Unknown
 	case ErrInvalid:
 		return e.reason == core.ReasonInvalid && e.Outcome == Failed
+	case ErrNoSpace:
+		return e.noSpace && e.Outcome == Failed
 	case ErrOverloaded:
 		return (e.reason == core.ReasonOverloaded || e.shed) && e.Outcome == Failed
 	case ErrClosed:
@@ -115,6 +122,8 @@ func hintFor(e *core.Error) string {
 		return "check the result of each item, and read the keys whose outcome is unknown"
 	case e.Outcome == Unknown:
 		return "read the key to check whether the write was applied"
+	case e.Rejection == kvpb.Reason_NO_SPACE:
+		return "retry when there is room"
 	case e.Reason == core.ReasonInvalid:
 		return "do not retry"
 	case e.Reason == core.ReasonOverloaded:
@@ -147,6 +156,7 @@ func (e *causeError) Unwrap() []error { return []error{e.core, e.ctx} }
 // has ended.
 func (c *Client) errorOf(e *core.Error, ctxErr error) error {
 	out := &Error{Outcome: e.Outcome, Op: e.Kind.String(), Cause: e, Hint: hintFor(e), reason: e.Reason}
+	out.noSpace = e.Rejection == kvpb.Reason_NO_SPACE
 	out.shed = e.Rejection == kvpb.Reason_WAITED_TOO_LONG
 	if e.LastEndpoint >= 0 {
 		out.Endpoint = c.Endpoint(e.LastEndpoint)

@@ -180,6 +180,8 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) (*kvpb.Re
 		switch {
 		case done && reason == 0:
 			return resp, nil
+		case done && resp.GetReason() == kvpb.Reason_NO_SPACE:
+			return nil, &Error{Outcome: Failed, Op: r.op, Endpoint: address, Cause: errors.New(message), Hint: r.hint, reason: reason, noSpace: true}
 		case done:
 			return nil, r.failure(reason, Failed, address, errors.New(message))
 		case err != nil:

@@ -99,6 +99,9 @@ func statusOf(resp *kvpb.Response) error {
 	if !known {
 		code = codes.Internal
 	}
+	if resp.Reason == kvpb.Reason_NO_SPACE {
+		code = codes.FailedPrecondition // Clients would retry ResourceExhausted.
+	}
 	if resp.Denied {
 		code = codes.PermissionDenied
 	}

@@ -23,6 +23,9 @@ const (
 
 // Monitor holds the judgment of one node. Its answers are as of the last Update.
 type Monitor struct {
+	// Space judges the free space of the disks.
+	Space Space
+
 	stallAfter time.Duration
 	now        env.Instant
 
@@ -69,6 +72,7 @@ func (m *Monitor) WriteEnded(now env.Instant) {
 func (m *Monitor) Update(now env.Instant, engineWait time.Duration) {
 	m.now = now
 	m.engineWait = engineWait
+	m.Space.forgetSilent(now)
 	m.writeLatency = m.WriteLatency(now)
 	m.stalled = max(m.writeLatency, engineWait) > m.stallAfter
 

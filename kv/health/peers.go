@@ -125,8 +125,12 @@ func (m *Monitor) MuchFaster(id env.NodeID) bool {
 	return m.slow && p != nil && p.delay < own/fasterBy
 }
 
-// MuchSlower reports whether a peer is known to be much slower than this node, or stalled.
+// MuchSlower reports whether a peer is known to be much slower than this node, stalled, or out of
+// disk space.
 func (m *Monitor) MuchSlower(id env.NodeID) bool {
+	if m.Space.of(id) == Exhausted {
+		return true
+	}
 	p := m.peer(id)
 	own := m.delay()
 	if !m.slow || m.now.Sub(m.congestedAt) < peakFor {

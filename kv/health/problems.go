@@ -13,6 +13,7 @@ const (
 	Stalled    = "stalled"
 	Slow       = "slow"
 	Overloaded = "overloaded"
+	Full       = "full"
 )
 
 // Kind is a state together with its cause.
@@ -22,6 +23,7 @@ type Kind struct{ State, Cause string }
 var (
 	DiskStalled      = Kind{Stalled, "disk"}
 	EngineStalled    = Kind{Stalled, "engine"}
+	DiskFull         = Kind{Full, "disk"}
 	DiskSlow         = Kind{Slow, "disk"}
 	NetworkSlow      = Kind{Slow, "network"}
 	TooManyWrites    = Kind{Overloaded, "writes"}
@@ -30,7 +32,7 @@ var (
 	TooManyResponses = Kind{Overloaded, "network"}
 
 	// Kinds lists them all.
-	Kinds = []Kind{DiskStalled, EngineStalled, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
+	Kinds = []Kind{DiskStalled, EngineStalled, DiskFull, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
 )
 
 // Problem returns a problem of this kind with a formatted message.
@@ -48,7 +50,7 @@ func (k Kind) Find(problems []*kvpb.NodeProblem) *kvpb.NodeProblem {
 	return nil
 }
 
-// Problems describes why the node is stalled or slow. If its peers are no faster, as on links
+// Problems describes why the node is stalled, full or slow. If its peers are no faster, as on links
 // between regions, that is only reported once it approaches the election timeout.
 func (m *Monitor) Problems(electionTimeout time.Duration) (problems []*kvpb.NodeProblem) {
 	slowWrite := max(SlowWrite, electionTimeout/2)
@@ -61,6 +63,9 @@ func (m *Monitor) Problems(electionTimeout time.Duration) (problems []*kvpb.Node
 		problems = append(problems, EngineStalled.Problem("the storage engine has finished no read or write for %v", m.engineWait.Round(time.Millisecond)))
 	}
 	latency := m.writeLatency.Round(time.Millisecond)
+	if m.Space.Own() != NoShortage {
+		problems = append(problems, m.Space.problem())
+	}
 	switch {
 	case m.writeLatency > m.stallAfter:
 		problems = append(problems, DiskStalled.Problem("a sync of the disk has taken %v", latency))

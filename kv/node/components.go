@@ -31,6 +31,7 @@ func (n *Node) listComponents() []component {
 	c, txns := n.control, n.front.Transactions
 	return []component{
 		{kinds: kinds{envelope.KindProbe}, receive: n.health.receive, beforeGroups: n.health.turn},
+		{kinds: kinds{envelope.KindShortage}, receive: n.disk.receive},
 		{kinds: kinds{envelope.KindRejoin}, receive: c.Rejoiner.Receive, beforeGroups: c.Rejoiner.Turn},
 		{beforeGroups: c.Operator.Turn, stop: c.Operator.Stop},
 		{kinds: kinds{envelope.KindAlive}, receive: n.liveness.receive, beforeGroups: n.liveness.turn},
@@ -81,7 +82,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 	}
 
 	frontDeps := front.Deps{
-		Host: host, Run: run, Replicas: groups, Directory: dir,
+		Host: host, Run: run, Replicas: groups, Directory: dir, Space: &monitor.Space,
 		Bootstrapping: n.control.Upgrader.Bootstrapping, LeaderRead: n.checks.read,
 	}
 	if deps.Observer != nil {
@@ -94,6 +95,10 @@ func (n *Node) assemble(deps Deps) (err error) {
 	n.health = healthCheck{
 		id: cfg.ID, monitor: monitor, host: host, groups: groups, commit: &n.commit, applies: &n.applies,
 		isRemoved: dir.IsRemoved, congested: n.front.Congested,
+	}
+	n.disk = DiskSpace{
+		id: cfg.ID, host: host, run: run, space: &monitor.Space, flush: &n.flush, members: dir.Members,
+		touchAll: n.health.touchAll, minDeletion: uint64(cfg.CompactBytes / 4),
 	}
 
 	n.components = n.listComponents()

@@ -21,6 +21,8 @@ type sharedFlush struct {
 	groups *groups
 	// threshold is the number of applied bytes that triggers a flush, or 0 if none does.
 	threshold int
+	// trim asks for a flush after which even idle groups release the old segments of the log.
+	trim bool
 
 	// unflushed is the number of bytes that all groups have applied since the last flush began.
 	unflushed int
@@ -51,18 +53,21 @@ func (f *sharedFlush) note(g *group) {
 	}
 }
 
-// start begins a flush if enough has been applied since the last one.
+// start begins a flush if enough has been applied since the last one, or if trim is set.
 func (f *sharedFlush) start() {
-	if f.threshold == 0 || f.running || f.unflushed < f.threshold {
+	due := f.threshold > 0 && f.unflushed >= f.threshold
+	if f.running || !due && !f.trim {
 		return
 	}
 	f.running, f.unflushed = true, 0
 	for r := range f.groups.All() {
-		pinsTooMuch := f.log.PinnedBytes(r.Group())/maxIdleIntervals > int64(f.threshold)
+		pinned := f.log.PinnedBytes(r.Group())
+		pinsTooMuch := pinned/maxIdleIntervals > int64(f.threshold) || f.trim && pinned > 0
 		if p, needed := r.Compactor().BeginFlush(pinsTooMuch); needed {
 			f.points = append(f.points, flushPoint{r, p})
 		}
 	}
+	f.trim = false
 	f.host.Submit(env.LaneSnapshot, f)
 }
 

@@ -25,6 +25,7 @@ type Node struct {
 	liveness liveness
 	checks   leaderChecks
 	health   healthCheck
+	disk     DiskSpace
 	control  *control.Plane
 	front    *front.Front
 

@@ -2,7 +2,9 @@ package node
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
 
@@ -18,6 +20,9 @@ func (n *Node) receiveRaft(now env.Instant, from env.NodeID, payload []byte) boo
 	if r == nil {
 		n.control.Rejoiner.CorrectStore(now, from, &m)
 		return false
+	}
+	if len(m.Entries) > 0 && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
+		return true // The leader sends the entries again, as if they were lost (HEALTH-6).
 	}
 	if r.Raft().Quiescent() {
 		n.liveness.wakeIfSilent(now, n.groups.get(m.Group))
@@ -57,6 +62,9 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 	}
 	if env.NodeID(m.Chunk.From.Node()) != from {
 		return false
+	}
+	if n.disk.space.Own() == health.Exhausted {
+		return true // The sender tries again later (HEALTH-6).
 	}
 	r := n.life.recipient(from, m.Chunk.Group, m.Chunk.To, m.Chunk.Join)
 	if r == nil {

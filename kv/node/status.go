@@ -32,7 +32,7 @@ func (n *Node) Status() *kvpb.NodeStatus {
 	return s
 }
 
-// Problems returns the reasons why the node is stalled, slow or overloaded, in that order.
+// Problems returns the reasons why the node is stalled, full, slow or overloaded.
 func (n *Node) Problems() []*kvpb.NodeProblem {
 	return append(n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems()...)
 }

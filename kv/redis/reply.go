@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -70,6 +71,9 @@ func errorText(failure *service.Error) string {
 	if failure == nil {
 		return ""
 	}
+	if failure.Reason == kvpb.Reason_NO_SPACE {
+		return "OOM command not allowed: " + failure.Message
+	}
 	switch failure.Code {
 	case service.Unknown:
 		return "UNKNOWN " + failure.Message
@@ -87,4 +91,7 @@ func errorText(failure *service.Error) string {
 // unavailable begins the reply to a command that failed for a temporary reason.
 const unavailable = "UNAVAILABLE not applied: "
 
-func isInvalid(err error) bool { return errors.Is(err, client.ErrInvalid) }
+// isInvalid reports whether the store rejects a request in this form, for example as too large.
+func isInvalid(err error) bool {
+	return errors.Is(err, client.ErrInvalid) && !errors.Is(err, client.ErrNoSpace)
+}

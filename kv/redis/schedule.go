@@ -3,6 +3,7 @@ package redis
 import (
 	"bytes"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -305,7 +306,8 @@ func (s *schedule) runAsBatch(u *unit) bool {
 		items = append(items, p.items...)
 	}
 	res, err := s.conn.server.store.Batch(ctx, items)
-	if err == nil && res.ConditionFailed || isInvalid(err) {
+	// On a full disk, the reads and deletions among the commands succeed by themselves.
+	if err == nil && res.ConditionFailed || isInvalid(err) || errors.Is(err, client.ErrNoSpace) {
 		return false
 	}
 	for i, p := range u.plans {

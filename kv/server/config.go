@@ -116,6 +116,10 @@ type Config struct {
 	// memtables; 0 means the default of kv/storage.
 	CacheBytes int64
 
+	// DiskReserve is the free disk space, in bytes, below which writes that add data are rejected. 0
+	// means a quarter of the disk, up to 1.5 GiB, and a negative value means no reserve.
+	DiskReserve int64
+
 	// CompactBytes is the size of applied log entries at which the engine is flushed and the log
 	// compacted; 0 means the default of kv/node.
 	CompactBytes int

@@ -87,6 +87,7 @@ type Server struct {
 	endRecent  context.CancelFunc
 	// usage measures the keys and the disk for status requests.
 	usage *usage.Meter
+	space spaceWatch
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time
@@ -117,7 +118,7 @@ func Start(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(),
 		failed: make(chan error, 1), ended: make(chan struct{}),
 	}
-	for _, step := range []func() error{s.loadCredentials, s.openPorts, s.openLoop, s.openData} {
+	for _, step := range []func() error{s.loadCredentials, s.openPorts, s.openLoop, s.planSpace, s.openData} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, s.release())
 		}
@@ -241,6 +242,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
 		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
+		Reserve:   s.space.reserve,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {
@@ -311,6 +313,7 @@ func (s *Server) serve() {
 	s.node.OnMembersChanged(s.book.changed)
 	s.node.LocateBy(s.peers.AdvertisedAddress)
 	s.running.Go(s.book.run)
+	s.watchSpace()
 	s.peers.Start(s.loop, s.node.Receive)
 	s.loop.Post(func() {}) // the node's first turn
 	s.running.Go(func() { s.loop.Run(&program{Node: s.node, turned: s.compareSettings, failed: s.nodeFailed}) })

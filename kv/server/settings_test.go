@@ -27,6 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
 // settingTest starts a node to see where one setting arrives. The node is the only member of an
@@ -208,7 +209,7 @@ var settingRows = map[string]func(*settingTest){
 	"MaxFiles": func(t *settingTest) {
 		t.MaxFiles = 1024
 		t.withRedis().expect(reaches{"engine.opts.MaxOpenFiles": 256, "redis.cfg.MaxConns": 132})
-		require.EqualValues(t, 396, t.field("conns.maxClients").Int()+t.field("conns.maxOthers").Int())
+		require.EqualValues(t, 396, t.field("conns.slots.Limit").Int())
 	},
 	"CacheBytes": func(t *settingTest) {
 		t.CacheBytes = 4 << 20
@@ -218,6 +219,13 @@ var settingRows = map[string]func(*settingTest){
 		}
 		require.InEpsilon(t, 1<<20, rows, 0.01)
 		t.expect(reaches{"engine.opts.CacheBytes": 3 << 20})
+	},
+	"DiskReserve": func(t *settingTest) {
+		disk := memfs.NewDisk(1)
+		disk.SetCapacity(1 << 30)
+		t.FS = storage.Files(disk.Mount())
+		t.DiskReserve = 32 << 20
+		t.expect(reaches{"space.reserve": 32 << 20, "engine.opts.Reserve": 32 << 20, "node.cfg.CompactBytes": 4 << 20})
 	},
 	"CompactBytes": func(t *settingTest) {
 		t.CompactBytes = 700_000
@@ -314,6 +322,15 @@ var settingRows = map[string]func(*settingTest){
 		}
 		t.Tuning.Clock = &clock
 		t.expect(reaches{"loop.Clock": clock})
+	},
+	"Tuning.Etcd": func(t *settingTest) {
+		t.Etcd = []Keyspace{{Name: "a", Address: "127.0.0.1:0"}}
+		t.Tuning.Etcd.Page = 7
+		t.expect(reaches{"etcd.cfg.Limits.Page": 7})
+	},
+	"Tuning.OwnClient": func(t *settingTest) {
+		t.Tuning.OwnClient = func(cfg *client.Config) { cfg.MaxBatch = 7 }
+		t.expect(reaches{"service.cfg.Client.MaxBatch": 7})
 	},
 	"Tuning.Node": func(t *settingTest) {
 		t.Tuning.Node = func(cfg *node.Config, _ *node.Deps) { cfg.Version = "tuned" }

@@ -154,6 +154,7 @@ func (s *Server) release() error {
 	if s.endRecent != nil {
 		s.endRecent()
 	}
+	s.space.stop()
 	s.running.Wait()
 	if s.engine != nil {
 		add("the storage engine", s.engine.Close())

@@ -26,7 +26,7 @@ const (
 	Overloaded
 	// Invalid means that the call is wrong, whatever the state of the cluster.
 	Invalid
-	// Impossible means that the data or the cluster's feature level does not allow the call.
+	// Impossible means that the data, the disks or the cluster's feature level do not allow the call.
 	Impossible
 	// NotFound means that the lease of the call has ended.
 	NotFound
@@ -118,7 +118,7 @@ func invalid(err error) *Error {
 	switch {
 	case !ok:
 		return &Error{Code: Invalid, Message: describe(err, nil)}
-	case detail.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW:
+	case detail.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW, detail.Rejection == kvpb.Reason_NO_SPACE:
 		return &Error{Code: Impossible, Message: detail.Message, Reason: detail.Rejection}
 	}
 	return &Error{Code: Invalid, Message: detail.Message, Reason: detail.Rejection}

@@ -234,6 +234,7 @@ func (r *Restorer) executor(resp *kvpb.Response, asked string) string {
 func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	const tooOld = " requires feature level 7, which this node does not support: update all nodes, and run `holdfast cluster upgrade`"
 	switch req, rejection := q.request, resp.RejectionReason(); {
+	case rejection == kvpb.Reason_NO_SPACE: // Unlike in the next case, the keys keep their leases.
 	case slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.RestoredLease != 0 }):
 		// Below feature level 8, the keys of leases can only get plain TTLs.
 		for _, op := range req.Ops {

@@ -51,6 +51,8 @@ const (
 	KindLeaderCheckResponse Kind = 12
 	// KindProbe carries a health.Probe. Older versions drop it.
 	KindProbe Kind = 13
+	// KindShortage carries the sender's health.Shortage. Older versions drop it.
+	KindShortage Kind = 14
 )
 
 // Limits of the lists and strings in a message.
@@ -180,6 +182,11 @@ func AppendProbe(dst []byte, p health.Probe) []byte {
 	return appendNumbers(dst, KindProbe, response, uint64(p.Sent), uint64(p.Delay))
 }
 
+// AppendShortage appends a payload of KindShortage.
+func AppendShortage(dst []byte, s health.Shortage) []byte {
+	return appendNumbers(dst, KindShortage, uint64(s))
+}
+
 // Message is a decoded payload. Kind determines which of the other fields is set. The struct is
 // large, so the two most frequent kinds, KindRaft and KindAlive, have decoders of their own.
 type Message struct {
@@ -193,6 +200,7 @@ type Message struct {
 	Checks    []LeaderCheck
 	Readiness Readiness
 	Probe     health.Probe
+	Shortage  health.Shortage
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
 	Chunk transfer.Chunk
 	Ack   transfer.Ack
@@ -241,6 +249,8 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Checks = decodeLeaderChecks(&r)
 	case KindProbe:
 		m.Probe = health.Probe{Response: r.Upto(1) == 1, Sent: env.Instant(r.Number()), Delay: time.Duration(r.Number())}
+	case KindShortage:
+		m.Shortage = health.Shortage(r.Upto(uint64(health.Exhausted)))
 	case KindTxn:
 		m.Txn = r.Rest()
 		return m, nil

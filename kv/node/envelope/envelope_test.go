@@ -88,6 +88,7 @@ func FuzzDecode(f *testing.F) {
 	}))
 	f.Add(AppendLevelRequest(nil, 2))
 	f.Add(AppendReadiness(nil, Readiness{Store: 300, Supported: 2, Accepted: 1, Lowest: 1}))
+	f.Add(AppendShortage(nil, health.Critical))
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
 	f.Add(AppendLeaderChecks(nil, KindLeaderCheck, []LeaderCheck{{Group: 1, Generation: 0, Term: 2, Round: 300}, {Group: 2, Generation: 1, Term: 3, Round: 4}}))
@@ -133,6 +134,8 @@ func reencode(d *Message) []byte {
 		return AppendLevelRequest(nil, d.Level)
 	case d.Kind == KindReadiness:
 		return AppendReadiness(nil, d.Readiness)
+	case d.Kind == KindShortage:
+		return AppendShortage(nil, d.Shortage)
 	case d.Kind == KindProbe:
 		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:

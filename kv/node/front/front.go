@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -68,6 +69,7 @@ type Deps struct {
 	Run       RunState
 	Replicas  Replicas
 	Directory Directory
+	Space     *health.Space
 	// Bootstrapping reports whether the initial feature level of the cluster is still undecided.
 	Bootstrapping func() bool
 	// LeaderRead starts a linearizable read on a leader. It may delay the read in order to batch
@@ -84,6 +86,7 @@ type backend struct {
 	Deps
 	reservations *reservations
 	retries      *retries
+	rations      rations
 }
 
 // Front serves the requests of clients.
@@ -106,7 +109,7 @@ type Front struct {
 
 // New returns the front of a node.
 func New(cfg Config, deps Deps) *Front {
-	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
+	f := &Front{backend: backend{cfg: cfg, Deps: deps, rations: rations{}}}
 	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
 	f.large.load = &f.writeLoad
 	f.retries = &retries{pending: map[uint64]*request{}}

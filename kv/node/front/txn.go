@@ -54,7 +54,13 @@ func (f *Front) transact(q *request) {
 		}
 	}
 	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts, Ticket: ticketOf(q.req)}
-	begin := func() { f.Transactions.manager.Begin(t, &txnWriter{q, order}) }
+	begin := func() {
+		if q.Space.AnyShort() {
+			q.checkSpace(t.Parts, func() { f.Transactions.manager.Begin(t, &txnWriter{q, order}) })
+			return
+		}
+		f.Transactions.manager.Begin(t, &txnWriter{q, order})
+	}
 	if f.txns.admitWrite(q) {
 		begin()
 	} else {

@@ -67,6 +67,10 @@ func (q *request) propose(encoded []byte) {
 			len(encoded), raft.MaxEntryBytes))
 		return
 	}
+	if q.Space.AnyShort() {
+		q.checkSpace(nil, func() { q.use().Write(encoded, q) })
+		return
+	}
 	q.use().Write(encoded, q)
 }
 

@@ -3,7 +3,7 @@ title: an idle node keeps the disk space of deleted keys
 origin: own
 source: Holdfast, planted with the disk reserve
 directed:
-  package: kv/storage
+  package: ./kv/storage
   run: TestAnIdleEngineReturnsTheSpaceOfDeletedData
 edits:
   - package: kv/storage

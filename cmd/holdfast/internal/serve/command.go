@@ -64,6 +64,7 @@ type options struct {
 	waitForPeers bool
 	rejoin       bool
 	compact      string
+	reserve      string
 	lease        bool
 	drift        int
 
@@ -156,6 +157,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.StringVar(&o.memory, "memory-limit", autoSize, "heap size above which garbage is collected more often (auto = up to 2GiB, depending on the available memory; 0 = none; GOMEMLIMIT takes precedence)")
 	f.StringVar(&o.cache, "cache-size", autoSize, "memory for cached data, besides the write buffers (auto = an eighth of the available memory, 64MiB to 2GiB)")
 	f.StringVar(&o.compact, "compact-size", fmt.Sprintf("%dMiB", standard.CompactBytes>>20), "log size that triggers compaction")
+	f.StringVar(&o.reserve, "disk-reserve", autoSize, reserveUsage)
 	f.BoolVar(&o.lease, "lease-reads", false, "serve reads under the leader's read lease, without contacting the other nodes; reads may be stale if clocks drift more than --max-clock-drift; same on all nodes")
 	f.IntVar(&o.drift, "max-clock-drift", defaultDrift, "maximum error of any node's clock rate in ppm, for --lease-reads; same on all nodes")
 	f.DurationVar(&o.heartbeat, "heartbeat", standard.HeartbeatInterval, "interval of leader heartbeats")
@@ -241,6 +243,10 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 		return server.Config{}, err
 	}
 	listen := o.useAddresses(members)
+	reserve, err := parseReserve(o.reserve)
+	if err != nil {
+		return server.Config{}, err
+	}
 	compact, err := o.compactBytes()
 	mem, memErr := o.divideMemory(availableMemory())
 	keyspaces, etcdErr := o.etcd.keyspaces(o.tlsDir != "", o.insecure, otherProtection)
@@ -256,7 +262,7 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 		Partitions: o.partitions, Replicas: o.replicas, SettingsGiven: o.settingsGiven, KeyTags: o.keyTags, Zone: o.zone, Weight: o.weight, DeadAfter: o.deadAfter,
 		SpreadLeaders: o.spread,
 		TLSDir:        o.tlsDir, TLSOptional: o.tlsOptional, Insecure: o.insecure,
-		CacheBytes: mem.cache, CompactBytes: compact, LeaseReads: o.lease, MaxClockDrift: o.drift,
+		CacheBytes: mem.cache, CompactBytes: compact, DiskReserve: reserve, LeaseReads: o.lease, MaxClockDrift: o.drift,
 	}, nil
 }
 

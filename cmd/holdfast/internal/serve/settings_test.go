@@ -82,6 +82,7 @@ var flagRows = map[string]flagRow{
 	"tls-optional":           {value: "true", with: []string{"--tls-dir=certs"}, changes: fields{"TLSOptional": true}},
 	"insecure":               {value: "true", changes: fields{"Insecure": true}},
 	"cache-size":             {value: "7MiB", changes: fields{"CacheBytes": int64(7 << 20)}},
+	"disk-reserve":           {value: "70MiB", changes: fields{"DiskReserve": int64(70 << 20)}},
 	"compact-size":           {value: "7MiB", changes: fields{"CompactBytes": 7 << 20}},
 	"lease-reads":            {value: "true", changes: fields{"LeaseReads": true}},
 	"max-clock-drift":        {value: "700", changes: fields{"MaxClockDrift": 700}},

@@ -1,0 +1,160 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/kv/wal"
+)
+
+const (
+	// minReserve leaves room for the largest requests.
+	minReserve = 16 << 20
+	// maxBallast is enough to replay the log and to flush a memtable.
+	maxBallast = 64 << 20
+	// Within nearReserve bytes of the reserve, the disk is measured every fastSpacePoll, so that a
+	// fast writer cannot get far in between.
+	nearReserve   = 1 << 30
+	fastSpacePoll = 20 * time.Millisecond
+	slowSpacePoll = 250 * time.Millisecond
+)
+
+// spaceWatch measures the free space of the disk for the node, and keeps the ballast.
+type spaceWatch struct {
+	// measurable is false for a file system without a disk.
+	measurable bool
+	// reserve is the disk reserve in bytes, or 0 if there is none.
+	reserve uint64
+	// keyspaceLimit and refusing are the results of node.DiskSpace.KeyspaceLimit.
+	keyspaceLimit atomic.Int64
+	refusing      atomic.Bool
+	cancel        context.CancelFunc
+	// ballastDone is set once the ballast is complete, or has turned out to be impossible.
+	ballastDone bool
+}
+
+// planSpace chooses the reserve, and makes room to start on a full disk. It precedes openData.
+func (s *Server) planSpace() error {
+	cfg := &s.cfg
+	free, size, err := cfg.diskSpace()
+	if err != nil || size == 0 {
+		return nil // If the directory is unusable, openData explains why.
+	}
+	s.space.measurable = true
+	if cfg.DiskReserve < 0 {
+		return nil
+	}
+	reserve := uint64(cfg.DiskReserve)
+	if reserve == 0 {
+		reserve = min(size/4, storage.AmpleReserve)
+	} else if reserve < minReserve || reserve > size/2 {
+		return fmt.Errorf("the disk reserve must be from %d MiB to half of the disk (%d MiB), got %d MiB", minReserve>>20, size/2>>20, reserve>>20)
+	}
+	s.space.reserve = reserve
+
+	// With its usual sizes, the log alone would fill a small disk.
+	cfg.Tuning.SegmentBytes = cmp.Or(cfg.Tuning.SegmentBytes, min(int64(reserve/16), wal.DefaultSegmentBytes))
+	if usual := node.DefaultConfig().CompactBytes; cfg.CompactBytes == 0 || cfg.CompactBytes == usual {
+		cfg.CompactBytes = int(min(reserve/8, uint64(usual)))
+	}
+
+	// A running node keeps its ballast, since whatever is filling the disk would take that space too.
+	if free < 2*s.space.ballastBytes() {
+		dropped, err := datadir.DropBallast(cfg.FS, cfg.Dir)
+		if err != nil {
+			s.log.Warn("the disk is full, and the ballast file cannot be deleted", "error", err)
+		} else if dropped {
+			s.log.Warn("the disk is full: deleted the ballast file in order to start", "free_bytes", free)
+		}
+	}
+	return nil
+}
+
+// diskSpace measures the disk of the data directory, which need not exist yet.
+func (c *Config) diskSpace() (free, size uint64, err error) {
+	for dir := c.Dir; ; dir = c.FS.PathDir(dir) {
+		free, size, err = storage.DiskSpace(c.FS, dir)
+		if !errors.Is(err, fs.ErrNotExist) || dir == c.FS.PathDir(dir) {
+			return free, size, err
+		}
+	}
+}
+
+func (w *spaceWatch) ballastBytes() uint64 { return min(w.reserve/4, maxBallast) }
+
+// watchSpace measures the disk until spaceWatch.stop. It must be called before the loop runs, so
+// that the first measurement precedes all requests.
+func (s *Server) watchSpace() {
+	engine, ok := s.engine.(*storage.Pebble)
+	if !ok || !s.space.measurable {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	s.space.cancel = cancel
+	measure := func() (m node.DiskMeasurement, err error) {
+		m.Reserve = s.space.reserve
+		m.Free, m.Engine, err = engine.Space()
+		return m, err
+	}
+	report := func(m node.DiskMeasurement) {
+		disk := s.node.DiskSpace()
+		disk.Measured(m)
+		engine.SetShort(disk.Short())
+		limit, limited := disk.KeyspaceLimit()
+		s.space.keyspaceLimit.Store(limit)
+		s.space.refusing.Store(limited)
+	}
+	if m, err := measure(); err == nil {
+		s.loop.Post(func() { report(m) })
+	}
+	s.running.Go(func() {
+		for pause := fastSpacePoll; sleep.For(ctx, pause); {
+			pause = slowSpacePoll
+			m, err := measure()
+			if err != nil || s.loop.Call(ctx, func() { report(m) }) != nil {
+				continue // The node keeps its last judgment.
+			}
+			near := m.Free < m.Reserve+nearReserve
+			if near {
+				pause = fastSpacePoll
+			}
+			// Nodes that have hardly any data on a roomy disk, as in tests, are spared the ballast.
+			if _, segment := s.wal.Segments(); near || segment > 1 {
+				s.growBallast(m.Free)
+			}
+		}
+	})
+}
+
+// growBallast writes a piece of the ballast, unless that would bring the node close to a shortage.
+func (s *Server) growBallast(free uint64) {
+	w := &s.space
+	if w.ballastDone || w.reserve == 0 || free < w.reserve+w.reserve/4 {
+		return
+	}
+	complete, err := datadir.GrowBallast(s.cfg.FS, s.cfg.Dir, int64(w.ballastBytes()))
+	if err != nil {
+		s.log.Warn("cannot write the ballast file: this node may be unable to start if its disk fills up", "error", err)
+	}
+	w.ballastDone = complete || err != nil
+}
+
+// refuses reports whether a keyspace whose current keys and values have this size cannot grow.
+func (w *spaceWatch) refuses(keyspaceBytes int64) bool {
+	return w.refusing.Load() && keyspaceBytes > w.keyspaceLimit.Load()
+}
+
+func (w *spaceWatch) stop() {
+	if w.cancel != nil {
+		w.cancel()
+	}
+}
