@@ -36,8 +36,10 @@ type Keyspace struct {
 	Listener net.Listener
 	// URL is where clients reach the listener. They learn it from the member list.
 	URL string
-	// Verified is nil if the address is known to belong to this keyspace. Otherwise the server first
-	// compares it with the rest of the cluster, and calls Verified before it serves it (GATE-5).
+	// Mistake, if set, is the reason with which all clients of the address are refused.
+	Mistake string
+	// Verified is set for a new address. The server compares it with the rest of the cluster, and
+	// calls Verified before it serves it (GATE-5).
 	Verified func()
 	// Guessed is set if the operator may have meant another name. Verification then requires that the
 	// keyspace has been used.
@@ -80,6 +82,8 @@ type Config struct {
 	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It returns
 	// nil if there is no such replica, and may be nil itself.
 	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
+	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be nil.
+	NoSpace func(bytes int64) bool
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.
@@ -133,7 +137,7 @@ func Start(cfg Config) *Server {
 	s := &Server{cfg: cfg, requests: newRequestCounter()}
 	s.stopping, s.closed = cfg.Service.Lifetime()
 	for _, k := range cfg.Keyspaces {
-		a := newAddress(k)
+		a := s.newAddress(k)
 		s.addresses = append(s.addresses, a)
 		sp := s.spaceNamed(k.Name)
 		sp.listeners = append(sp.listeners, a)

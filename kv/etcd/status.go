@@ -134,7 +134,8 @@ func (c *call) acknowledge(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.Header
 
 // alarms returns NOSPACE while the keyspace cannot grow.
 func (sp *space) alarms(summary *etcdpb.Summary) []*etcdpb.AlarmMember {
-	if !summary.Full {
+	disksFull := sp.cfg.NoSpace != nil && sp.cfg.NoSpace(summary.Bytes)
+	if !summary.Full && !disksFull {
 		return nil
 	}
 	return []*etcdpb.AlarmMember{{MemberID: sp.cfg.Node, Alarm: etcdpb.AlarmMember_NOSPACE}}

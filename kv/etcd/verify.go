@@ -33,13 +33,22 @@ type address struct {
 	claimed bool
 }
 
-func newAddress(k Keyspace) *address {
+func (s *Server) newAddress(k Keyspace) *address {
 	a := &address{Keyspace: k}
 	a.judged, a.judge = context.WithCancel(context.Background())
+	if k.Mistake != "" {
+		s.refuse(a, k.Mistake)
+	}
 	if k.Verified == nil {
 		a.judge()
 	}
 	return a
+}
+
+func (s *Server) refuse(a *address, mistake string) {
+	if a.refusal.Swap(&mistake) == nil {
+		s.cfg.Logger.Error("refusing etcd clients: "+mistake, "keyspace", a.Name, "url", a.URL)
+	}
 }
 
 func (a *address) served() bool { return a.judged.Err() != nil && a.refusal.Load() == nil }
@@ -79,7 +88,7 @@ func (c *call) awaitVerdict(ctx context.Context, a *address) error {
 // verifyAddresses verifies those that are not served yet, and reports whether it has refused any.
 func (sp *space) verifyAddresses() (refused bool, err error) {
 	for _, a := range sp.listeners {
-		if a.served() {
+		if a.Verified == nil || a.served() {
 			continue
 		}
 		mistake, err := sp.findMistake(a)
@@ -91,9 +100,7 @@ func (sp *space) verifyAddresses() (refused bool, err error) {
 			a.refusal.Store(nil)
 		default:
 			refused = true
-			if a.refusal.Swap(&mistake) == nil {
-				sp.cfg.Logger.Error("refusing etcd clients: "+mistake, "keyspace", a.Name, "url", a.URL)
-			}
+			sp.refuse(a, mistake)
 		}
 		a.judge()
 	}

@@ -10,12 +10,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// KeyspaceError means that the settings would give the clients of an address another keyspace than
-// they expect.
-type KeyspaceError struct{ Problem, Advice string }
-
-func (e *KeyspaceError) Error() string { return e.Problem + "; " + e.Advice }
-
 // etcdPorts keeps the record of which keyspace the node serves at each address (GATE-5).
 type etcdPorts struct {
 	// current is in the order of Config.Etcd. It does not change once the node serves.
@@ -59,12 +53,14 @@ func (p *etcdPorts) problem(s datadir.Served) string {
 	return ""
 }
 
-// checkEtcdPorts compares the settings with the record, and has new addresses verified.
-func (s *Server) checkEtcdPorts() (err error) {
+// checkEtcdPorts compares the settings with the record, and has new addresses verified. A mistake
+// closes only its port, because the cluster needs the node's replicas and its other keyspaces.
+func (s *Server) checkEtcdPorts() {
 	if len(s.keyspaces) == 0 {
-		return nil
+		return
 	}
 	p := &s.etcdPorts
+	var err error
 	if p.recorded, err = datadir.ReadServed(s.cfg.FS, s.dir.Path()); err != nil {
 		s.log.Warn("cannot read which keyspaces this node has served, so the cluster is asked", "error", err)
 	}
@@ -78,7 +74,7 @@ func (s *Server) checkEtcdPorts() (err error) {
 		case served.Confirmed:
 			known = append(known, served)
 		case p.problem(served) != "":
-			return &KeyspaceError{Problem: p.problem(served), Advice: listenBinding(served).Advice()}
+			s.keyspaces[i].Mistake = p.problem(served) + ": " + listenBinding(served).Advice()
 		case at >= 0:
 			p.current[i].Confirmed = p.recorded[at].Confirmed
 			known = append(known, p.current[i])
@@ -89,7 +85,6 @@ func (s *Server) checkEtcdPorts() (err error) {
 	for _, served := range known {
 		s.recordEtcdPort(served)
 	}
-	return nil
 }
 
 // recordEtcdPort records that an address is served, in place of what its port has served before.
@@ -98,7 +93,9 @@ func (s *Server) recordEtcdPort(served datadir.Served) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.recorded = slices.DeleteFunc(p.recorded, func(r datadir.Served) bool {
-		return listenBinding(r).Port == listenBinding(served).Port && !slices.Contains(p.current, r)
+		// Another address with this port number keeps its record, above all if it is being refused.
+		beside := r.Address != served.Address && slices.ContainsFunc(p.current, func(c datadir.Served) bool { return c.Address == r.Address })
+		return listenBinding(r).Port == listenBinding(served).Port && r != served && !beside
 	})
 	if !slices.Contains(p.recorded, served) {
 		p.recorded = append(p.recorded, served)
@@ -116,4 +113,15 @@ func (s *Server) describeEtcdPorts(st *kvpb.NodeStatus) {
 			Keyspace: served.Keyspace, Url: validUTF8(served.URL), Refusal: s.etcd.Refusal(i), Confirmed: served.Confirmed,
 		})
 	}
+}
+
+// etcdRefusal returns why a port refuses its clients, or "". The node is then not ready, which keeps
+// a rolling update from taking the mistake to the other nodes.
+func (s *Server) etcdRefusal() string {
+	for i := range s.keyspaces {
+		if refusal := s.etcd.Refusal(i); refusal != "" {
+			return refusal
+		}
+	}
+	return ""
 }

@@ -66,11 +66,14 @@ func TestPortKeepsItsKeyspaceUnlessConfirmed(t *testing.T) {
 		c := startPortCluster(t, "pg", "pg", "pg")
 		require.NoError(t, c.write(3), "the first call waits for the verification")
 		c.restartAs(3, "")
+		for range 2 {
+			c.restartAs(3, "gp")
+			requireStatus(t, c.write(3), codes.Unavailable, `has served keyspace "pg", and would now serve "gp"`)
+		}
+		time.Sleep(5 * time.Second)
+		require.Contains(t, c.servers[3].probes.unready(), "--etcd-confirm gp="+etcd.BindingOf("", c.settings[3].Address).Port)
+		c.put(3, "other APIs", "still work")
 		c.stop(3)
-		c.settings[3].Name = "gp"
-		_, err := Start(c.config(3, false))
-		require.ErrorContains(t, err, `has served keyspace "pg", and would now serve "gp"`)
-		require.ErrorContains(t, err, "--etcd-confirm gp="+etcd.BindingOf("", c.settings[3].Address).Port)
 
 		for _, c.settings[3].Confirmed = range []bool{true, false} {
 			c.start(3, false)

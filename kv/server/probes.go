@@ -38,7 +38,7 @@ func (p *probes) watch(s *Server) {
 	var beat func()
 	beat = func() {
 		every, waitsFor := heartbeatEvery, s.node.WaitsFor()
-		p.note(waitsFor)
+		p.note(cmp.Or(s.etcdRefusal(), waitsFor))
 		if waitsFor != "" {
 			every = heartbeatEveryAtStart
 		}

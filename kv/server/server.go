@@ -172,9 +172,7 @@ func (s *Server) openData() (err error) {
 	if err := s.checkSecureMode(); err != nil {
 		return err
 	}
-	if err := s.checkEtcdPorts(); err != nil {
-		return err
-	}
+	s.checkEtcdPorts()
 	s.addresses = s.knownAddresses()
 	s.peers.SetPeers(s.addresses)
 	s.peers.SetInitialMembers(s.dir.InitialMembers())

@@ -13,7 +13,6 @@ import (
 func Explain(err error, portHint string) error {
 	var listen *server.ListenError
 	var dir *datadir.Error
-	var keyspace *server.KeyspaceError
 	switch {
 	case err == nil:
 		return nil
@@ -25,7 +24,7 @@ func Explain(err error, portHint string) error {
 		return exit.With(exit.Failure, err, "set --tls-dir; to accept unauthenticated clients, start it with --insecure")
 	case errors.Is(err, datadir.ErrDataMissing):
 		return exit.With(exit.Failure, err, "if the files are lost, start it with --rejoin")
-	case errors.As(err, &listen), errors.As(err, &dir), errors.As(err, &keyspace):
+	case errors.As(err, &listen), errors.As(err, &dir):
 		return exit.With(exit.Failure, err, "")
 	}
 	return exit.With(exit.Failure, err, datadir.Advice(err))
