@@ -197,8 +197,8 @@ func (x *Execution) whyNotAttached(ctx context.Context, l *lease) error {
 // maxParallelProbes bounds the probes that one call has in progress.
 const maxParallelProbes = 16
 
-// checkParts returns errNoLease if a lease has ended in the partition of one of the keys. That takes
-// a log entry in each, so it is for calls that have already failed.
+// checkParts returns errNoLease if a lease has ended in the partition of one of the keys. That
+// takes a log entry in each, so it is for calls that have already failed.
 func (x *Execution) checkParts(ctx context.Context, id uint64, keys [][]byte) error {
 	for some := range slices.Chunk(keys, maxParallelProbes) {
 		errs := make([]error, len(some))
@@ -225,7 +225,8 @@ func (x *Execution) probePart(ctx context.Context, id uint64, key []byte) error 
 	if err != nil {
 		return err
 	}
-	probe := layout.Near(append(recordKey(id), "/probe"...), key)
+	// Nothing is written, so any key will do, except that reserved keys cannot be incremented.
+	probe := layout.Near([]byte("probe/"+FormatLease(id)), key)
 	res, err := x.Client.Batch(ctx, []core.Item{
 		{Kind: core.Put, Key: probe, Value: []byte("text"), Lease: id},
 		{Kind: core.Increment, Key: probe, Delta: 1},
