@@ -18,8 +18,9 @@
 // later the horizon follows, and sweeps delete the records below it. In between, a watch that is
 // just behind can still catch up.
 //
-// A keyspace is upgraded when its partition reaches feature.LevelQuotas. Until then it writes exactly
-// what older programs do: it has no settings, buries nothing, and ETCD-8 to ETCD-11 do not hold.
+// A keyspace is upgraded when its partition reaches feature.LevelQuotas. Until then it writes
+// exactly what older programs do: it has no settings, buries nothing, and ETCD-8 to ETCD-11 do not
+// hold.
 //
 // # Invariants
 //

@@ -19,9 +19,9 @@ func (s *state) startAt(revision int64) {
 	}
 }
 
-// revisionAfterDrop returns the revision of the keyspace once it has been emptied. The next revision
-// stands for the deletions, so watches that need it end as compacted. An upgraded keyspace takes one
-// more, at which new watches can start (ETCD-11).
+// revisionAfterDrop returns the revision of the keyspace once it has been emptied. The next
+// revision stands for the deletions, so watches that need it end as compacted. An upgraded keyspace
+// takes one more, at which new watches can start (ETCD-11).
 func (s *state) revisionAfterDrop() int64 {
 	if s.upgraded {
 		return s.revision + 2

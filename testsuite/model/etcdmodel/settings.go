@@ -45,8 +45,8 @@ func (m *Model) noteOutdated() {
 }
 
 // Follow checks the summary of the real keyspace after a command or after Advance. The model does
-// not predict when a keyspace with settings compacts itself, or how fast that frees space. It checks
-// that the rules allow what has happened, and continues from there.
+// not predict when a keyspace with settings compacts itself, or how fast that frees space. It
+// checks that the rules allow what has happened, and continues from there.
 func (m *Model) Follow(s *etcdpb.Summary) error {
 	want := &etcdpb.Summary{
 		Name: s.Name, Revision: m.Revision(), Leases: int64(len(m.leases)), Quota: m.quota, RetentionMs: m.retention.Milliseconds(),

@@ -7,6 +7,6 @@
 // is drawn when it begins, so that it fits the revisions and the leases that exist then.
 //
 // Clients read only a small part of the state. The oracle therefore also audits the records of each
-// replica after restarts, Raft snapshots, upgrades and sweeps, and requires in the end that compacted
-// history is freed.
+// replica after restarts, Raft snapshots, upgrades and sweeps, and requires in the end that
+// compacted history is freed.
 package keyspaces
