@@ -126,10 +126,15 @@ func (k keyspace) recordRest() {
 	require.NoError(k.t, k.call(etcdtest.Compact, &etcdpb.CompactionRequest{Revision: compactedRevision}, &etcdpb.PutResponse{}))
 }
 
-// requireOpened checks the history, the keys and the lease.
-func (k keyspace) requireOpened() {
+// requireOldRevisions reads in the past, where a key still exists that the release has deleted.
+func (k keyspace) requireOldRevisions() {
 	k.requireCompacted(compactedRevision - 1)
 	require.Equal(k.t, []string{"config=second 2-3", "gone=soon 4-4"}, k.list(4))
+}
+
+// requireOpened checks the history, the keys and the lease.
+func (k keyspace) requireOpened() {
+	k.requireOldRevisions()
 	watch := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: 5, PrevKv: true}
 	next, err := k.Open(k.ctx, etcdtest.Watch, &etcdpb.WatchRequest{CreateRequest: watch})
 	require.NoError(k.t, err)

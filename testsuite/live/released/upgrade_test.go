@@ -76,6 +76,14 @@ func (m *mixed) raise(ctx context.Context, t *testing.T, program string, flags .
 	return exit
 }
 
+// setQuota runs a command that needs feature level 9.
+func (m *mixed) setQuota(ctx context.Context, t *testing.T, program string) live.Exit {
+	t.Helper()
+	exit, err := live.Exec(ctx, "", program, "keyspace", "set", "k8s", "--quota", "1GiB", "--timeout", "1m", "--endpoints", strings.Join(m.Addresses(), ","))
+	require.NoError(t, err)
+	return exit
+}
+
 // requireRefused starts a node with a program that must end by itself, since the data is too new
 // for it.
 func (m *mixed) requireRefused(ctx context.Context, t *testing.T, id uint64, program string) {
@@ -155,9 +163,15 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	m.restart(ctx, t, 1, old, m.Kill9)
 	m.restart(ctx, t, 1, binary, m.Stop)
 	m.restart(ctx, t, 2, binary, m.Stop)
+	if s.hasKeyspaces() {
+		require.Contains(t, m.setQuota(ctx, t, binary).Stderr, "upgrade all nodes")
+	}
 	raised := m.raise(ctx, t, binary)
 	require.Zero(t, raised.Code, raised)
 	require.Contains(t, raised.Stdout, fmt.Sprintf("feature level %d.", feature.MaxLevel))
+	set := m.setQuota(ctx, t, binary)
+	require.Zero(t, set.Code, set)
+	keyspaces.each(ctx, t, "", keyspace.requireOldRevisions)
 	if hasNewLevel {
 		m.requireRefused(ctx, t, 3, old)
 	} else {

@@ -13,10 +13,12 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 const (
@@ -137,17 +139,19 @@ func (s *commands) set(ctx context.Context, name string, command *etcdpb.Command
 
 func (s *commands) sendSettings(ctx context.Context, cl *client.Client, name string, command *etcdpb.Command) error {
 	reply, err := etcd.Send(ctx, cl, name, command)
+	rejected, is := errors.AsType[*core.Error](err)
+	tooLow := is && rejected.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW && !errors.Is(err, client.ErrOutcomeUnknown)
+	// A leader that runs an older program takes the command for an empty one.
+	if tooLow || reply.GetFailure() == etcdpb.Failure_MALFORMED || reply.GetFailure() == etcdpb.Failure_LOADING {
+		return exit.With(exit.Denied, fmt.Errorf("a quota or a retention time needs feature level %d (nothing was changed)", feature.LevelQuotas),
+			"upgrade all nodes, and run `holdfast cluster upgrade`")
+	}
 	if err != nil {
 		err = s.ExplainWrite(err, "set keyspace "+name)
 		if e, is := errors.AsType[*exit.Error](err); is && e.Code == exit.Unknown {
 			e.Next = "repeat the command"
 		}
 		return err
-	}
-	// A leader that runs an older program takes the command for an empty one.
-	if reply.Failure == etcdpb.Failure_MALFORMED || reply.Failure == etcdpb.Failure_LOADING {
-		return exit.With(exit.Denied, fmt.Errorf("a quota or a retention time needs feature level %d (nothing was changed)", feature.LevelQuotas),
-			"upgrade all nodes, and run `holdfast cluster upgrade`")
 	}
 	_, err = checkReply(reply)
 	return err
