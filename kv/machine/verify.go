@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -30,12 +29,18 @@ type GroupReport struct {
 	Keys, Sessions, SavedResults, Bytes uint64
 	// Keyspaces describes the keyspaces, whose keys are not among Keys. It is empty if there are
 	// problems.
-	Keyspaces []*etcdpb.Summary
+	Keyspaces []KeyspaceReport
 	// Staged counts the pairs of a Raft snapshot that has not been installed.
 	Staged uint64
 	// Problems lists the first MaxProblems problems, and Omitted counts the rest.
 	Problems []string
 	Omitted  int
+}
+
+// KeyspaceReport describes a keyspace that Verify found.
+type KeyspaceReport struct {
+	Name                   string
+	Revision, Keys, Leases int64
 }
 
 // MaxProblems bounds GroupReport.Problems.
@@ -147,7 +152,9 @@ func (v *verifier) run() error {
 	if err != nil {
 		return fmt.Errorf("read the keyspaces: %w", err)
 	}
-	v.Keyspaces = keyspaces.Summaries()
+	for _, k := range keyspaces.Summaries() {
+		v.Keyspaces = append(v.Keyspaces, KeyspaceReport{Name: k.Name, Revision: k.Revision, Keys: k.Keys, Leases: k.Leases})
+	}
 	return nil
 }
 

@@ -43,7 +43,7 @@ func TestOneNodeReportsEachKeyspace(t *testing.T) {
 	})
 }
 
-// The console's latency includes the requests to keyspaces, but not the long polls of their watches.
+// The console's latency includes the requests to keyspaces, but not the long polls of watches.
 func TestSampledLatenciesIncludeKeyspaces(t *testing.T) {
 	for kind, want := range map[kvpb.RequestKind]uint64{
 		kvpb.RequestKind_KEYSPACE_READ: 1, kvpb.RequestKind_KEYSPACE_WRITE: 1, kvpb.RequestKind_KEYSPACE_WAIT: 0,
