@@ -35,5 +35,8 @@ func (p Problem) Fix() string {
 	if p.State == health.Overloaded {
 		return "send fewer requests, or add a node with `holdfast server --join`"
 	}
+	if p.State == health.Full {
+		return "enlarge its disk, remove other files from it, or add a node with `holdfast server --join`; writes resume by themselves"
+	}
 	return fmt.Sprintf("check its disk; if that does not recover, move its replicas with `holdfast cluster drain %d`", p.Node)
 }

@@ -147,6 +147,8 @@ func explain(err error, what, effect string) error {
 		next = "if the cluster was re-created or restored, restart this program; --endpoints must name nodes of one cluster"
 	case errors.Is(err, client.ErrAccessDenied):
 		next = ""
+	case e.Kind == Denied && errors.Is(err, client.ErrNoSpace):
+		next = "repeat the command when there is room; `holdfast cluster status` shows which nodes are full"
 	case e.Kind == NotApplied:
 		code, next = exit.NotApplied, "safe to retry; "+ReachableHint
 	}
