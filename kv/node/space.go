@@ -73,8 +73,8 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 	}
 }
 
-// mostlyDeleted reports whether the engine has lost half of its data a while ago, and the log is too
-// idle to drop its copy of that data by itself.
+// mostlyDeleted reports whether the engine has lost half of its data a while ago, and the log is
+// too idle to drop its copy of that data by itself.
 func (d *DiskSpace) mostlyDeleted(now env.Instant, segment, engine uint64) bool {
 	if segment != d.segment || engine > d.peak {
 		d.segment = segment

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -71,7 +70,7 @@ func errorText(failure *service.Error) string {
 	if failure == nil {
 		return ""
 	}
-	if failure.Reason == kvpb.Reason_NO_SPACE {
+	if errors.Is(failure, client.ErrNoSpace) {
 		return "OOM command not allowed: " + failure.Message
 	}
 	switch failure.Code {

@@ -68,8 +68,13 @@ func Errorf(code Code, format string, args ...any) *Error {
 // Error implements error.
 func (e *Error) Error() string { return e.Message }
 
-// Is makes an unknown outcome match client.ErrOutcomeUnknown.
-func (e *Error) Is(target error) bool { return e.Code == Unknown && target == client.ErrOutcomeUnknown }
+// Is makes an unknown outcome match client.ErrOutcomeUnknown, and a full disk client.ErrNoSpace.
+func (e *Error) Is(target error) bool {
+	if target == client.ErrNoSpace {
+		return e.Reason == kvpb.Reason_NO_SPACE
+	}
+	return e.Code == Unknown && target == client.ErrOutcomeUnknown
+}
 
 // ResponseCode returns the code that stands for the error in the metrics and in a kvpb.Response.
 func (e *Error) ResponseCode() kvpb.Code {

@@ -147,7 +147,7 @@ func (p *Pebble) noteRange(lo, hi []byte, limit uint64) {
 	}
 }
 
-// noteOldGarbage falls back on Pebble's estimates for what was deleted before the engine was opened.
+// noteOldGarbage uses Pebble's estimates for what was deleted before the engine was opened.
 func (p *Pebble) noteOldGarbage(old []pebble.SSTableInfo) {
 	var newest pebble.SeqNum
 	for i := range old {
