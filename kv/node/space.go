@@ -25,6 +25,8 @@ type DiskMeasurement struct {
 	Reserve uint64
 	// Engine is the size of the engine's files.
 	Engine uint64
+	// Deleted is a running total of the data that was deleted from the engine.
+	Deleted uint64
 }
 
 // DiskSpace carries measurements of the disk to health.Space and to the other nodes, and decides
@@ -42,11 +44,18 @@ type DiskSpace struct {
 	// minDeletion is how much the engine must shrink for the log to follow.
 	minDeletion uint64
 
-	// peak is the largest size of the engine since the log began this segment. largeAt is when the
-	// engine last had about that size.
-	segment, peak uint64
-	largeAt       env.Instant
-	nextTrim      env.Instant
+	// current and previous are for the last two segments of the log, since a deletion may span both.
+	current, previous engineHistory
+	// largeAt is when the engine last had most of its data.
+	largeAt  env.Instant
+	nextTrim env.Instant
+}
+
+// engineHistory describes the engine while the log was writing one segment.
+type engineHistory struct {
+	segment uint64
+	// peak is its largest size, and deleted is DiskMeasurement.Deleted at the beginning.
+	peak, deleted uint64
 }
 
 // DiskSpace returns the part of the node that takes measurements of the disk.
@@ -66,7 +75,7 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 		}
 	}
 	oldest, newest := d.flush.log.Segments()
-	wanted := d.mostlyDeleted(now, newest, m.Engine) || d.Short()
+	wanted := d.mostlyDeleted(now, newest, m) || d.Short()
 	if wanted && oldest < newest && now >= d.nextTrim {
 		d.nextTrim = now.Add(trimEvery)
 		d.flush.trim = true
@@ -75,12 +84,17 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 
 // mostlyDeleted reports whether the engine has lost half of its data a while ago, and the log is
 // too idle to drop its copy of that data by itself.
-func (d *DiskSpace) mostlyDeleted(now env.Instant, segment, engine uint64) bool {
-	if segment != d.segment || engine > d.peak {
-		d.segment = segment
-		d.peak = engine
+func (d *DiskSpace) mostlyDeleted(now env.Instant, segment uint64, m DiskMeasurement) bool {
+	if segment != d.current.segment {
+		d.previous = d.current
+		d.current = engineHistory{segment: segment, deleted: m.Deleted}
 	}
-	if d.peak-engine <= max(engine, d.minDeletion) {
+	d.current.peak = max(d.current.peak, m.Engine)
+	// Neither figure suffices: the engine also shrinks when it compacts overwritten values, and a
+	// queue deletes a lot without shrinking.
+	shrunk := max(d.previous.peak, d.current.peak) - m.Engine
+	deleted := m.Deleted - d.previous.deleted
+	if min(shrunk, deleted) <= max(m.Engine, d.minDeletion) {
 		d.largeAt = now
 	}
 	return now.Sub(d.largeAt) >= trimAfterDeletion

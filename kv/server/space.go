@@ -102,6 +102,7 @@ func (s *Server) watchSpace() {
 	s.space.cancel = cancel
 	measure := func() (m node.DiskMeasurement, err error) {
 		m.Reserve = s.space.reserve
+		m.Deleted = engine.Deleted()
 		m.Free, m.Engine, err = engine.Space()
 		return m, err
 	}

@@ -231,8 +231,8 @@ func (d *smallDisks) withinAMinute(what string, holds func() bool) {
 
 // restartWithoutSpace crashes a node, and starts it on a disk that another program has filled.
 func (d *smallDisks) restartWithoutSpace(id env.NodeID) {
+	d.kill(id) // This comes first, or the node would acknowledge entries that its disk never gets.
 	d.disks[id].Crash()
-	d.kill(id)
 	d.disks[id].SetCapacity(d.disks[id].Used())
 	d.start(id, false)
 }

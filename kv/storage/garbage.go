@@ -168,6 +168,7 @@ func (p *Pebble) noteOldGarbage(old []pebble.SSTableInfo) {
 }
 
 func (p *Pebble) noteGarbage(key []byte, size uint64) {
+	p.reclaimer.deleted.Add(size)
 	if p.reclaimer.garbage.add(sample{slices.Clone(key), size}) >= p.minGarbage() {
 		sleep.Wake(p.reclaimer.wake)
 	}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -109,7 +110,11 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		LBaseMaxBytes: 512 << 20,
 		Logger:        pebbleLogger{p},
 		EventListener: &pebble.EventListener{
-			BackgroundError: func(err error) { p.fail(fmt.Errorf("background work: %w", err)) },
+			BackgroundError: func(err error) {
+				if !errors.Is(err, errNoRoom) {
+					p.fail(fmt.Errorf("background work: %w", err))
+				}
+			},
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { p.stalls.Add(1) },
 			FlushEnd:        p.room.flushEnded,
 			CompactionBegin: p.room.compactionBegan,

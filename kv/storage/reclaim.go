@@ -24,6 +24,8 @@ const (
 	// as it has compacted, since Pebble's own compactions have to keep up, and drop garbage too.
 	busyRate   = 1 << 20
 	restFactor = 20
+	// From heavyRate on, Pebble compacts often enough that all garbage is left to it.
+	heavyRate = 4 << 20
 )
 
 // reclaimer frees the disk space of deleted data (STO-8). Pebble only compacts when it is written
@@ -36,10 +38,8 @@ type reclaimer struct {
 	// wake holds a token when there is new garbage.
 	wake    chan struct{}
 	garbage garbageMap
-	// written counts the bytes that were applied.
-	written atomic.Uint64
-	// cancelTable ends the wait for the current compaction.
-	cancelTable atomic.Pointer[context.CancelFunc]
+	// written counts the bytes that were applied, and deleted those that became garbage.
+	written, deleted atomic.Uint64
 }
 
 func newReclaimer() *reclaimer {
@@ -52,13 +52,6 @@ func newReclaimer() *reclaimer {
 func (r *reclaimer) end() {
 	r.stop()
 	r.work.Wait()
-}
-
-// skipTable gives up a compaction for which the disk has no room. Another one may fit.
-func (r *reclaimer) skipTable() {
-	if cancel := r.cancelTable.Load(); cancel != nil {
-		(*cancel)()
-	}
 }
 
 // minGarbage returns the least garbage that is worth any work.
@@ -77,8 +70,13 @@ func (p *Pebble) reclaimAll() {
 			return
 		case <-r.wake:
 		}
+		written := r.written.Load()
 		if !sleep.For(r.ctx, p.opts.ReclaimDelay) {
 			return
+		}
+		if float64(r.written.Load()-written) > heavyRate*p.opts.ReclaimDelay.Seconds() && !p.room.short.Load() {
+			sleep.Wake(r.wake)
+			continue
 		}
 		r.garbage.skip.Store(0)
 		p.reclaim()
@@ -121,7 +119,7 @@ func (p *Pebble) reclaim() {
 		}
 		flushed = true
 		if p.compact(lo, hi) != nil {
-			sleep.Wake(r.wake)
+			sleep.Wake(r.wake) // It may fit once other tables have been compacted.
 			continue
 		}
 		for k := range garbage {
@@ -133,12 +131,9 @@ func (p *Pebble) reclaim() {
 // compact compacts a range in all levels, and then rests for as long as the node is busy.
 func (p *Pebble) compact(lo, hi []byte) error {
 	r := p.reclaimer
-	ctx, cancel := context.WithCancel(r.ctx)
-	defer cancel()
-	r.cancelTable.Store(&cancel)
 	began := time.Now()
 	written := r.written.Load()
-	err := p.db.Compact(ctx, lo, hi, false)
+	err := p.db.Compact(r.ctx, lo, hi, false)
 	rested := time.Now().Add(restFactor * time.Since(began))
 	for time.Now().Before(rested) && !p.room.short.Load() {
 		busy := float64(r.written.Load()-written) > busyRate*time.Since(began).Seconds()

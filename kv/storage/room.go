@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"fmt"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -17,16 +17,18 @@ const AmpleReserve = 1536 << 20
 const (
 	// compactionWrites is the category with which Pebble creates the tables of a compaction.
 	compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
-	// Pebble repeats a canceled compaction at once. It has to wait for retryFactor times as long as
-	// the attempt took, within these bounds.
+	// After a canceled compaction, the next one waits for retryFactor times as long as that
+	// attempt took, within these bounds.
 	retryFactor        = 10
-	minRetry, maxRetry = time.Second, 30 * time.Second
+	minRetry, maxRetry = time.Second, 10 * time.Second
 	// maxShortFloor bounds what compactions leave free while the node rejects growth.
 	maxShortFloor = 16 << 20
 )
 
-// errNoRoom makes Pebble delete what a compaction has written, without reporting a failure.
-var errNoRoom = fmt.Errorf("the disk has no room for this compaction: %w", pebble.ErrCancelledCompaction)
+// errNoRoom cancels a compaction. Pebble deletes what it has written, and avoids its tables for 30
+// seconds, so that smaller compactions get their turn. After pebble.ErrCancelledCompaction it would
+// choose the same tables forever.
+var errNoRoom = errors.New("the disk has no room for this compaction")
 
 // room keeps track of the disk space that the engine is about to take or to return.
 type room struct {
@@ -63,6 +65,9 @@ func fitReserve(o *pebble.Options, reserve uint64) {
 		o.TargetFileSizes[i] = file
 	}
 }
+
+// Deleted returns about how many bytes have been deleted since the engine was opened.
+func (p *Pebble) Deleted() uint64 { return p.reclaimer.deleted.Load() }
 
 // Space returns the bytes that the disk will have free when the flushes and compactions are done,
 // and a recent size of the engine's tables. Its calls must not overlap.
@@ -158,7 +163,6 @@ func (f *compactionFile) Write(b []byte) (int, error) {
 		floor = min(floor/2, maxShortFloor)
 	}
 	if available, err := p.available(); err == nil && available-int64(len(b)) < floor {
-		p.reclaimer.skipTable()
 		return 0, errNoRoom
 	}
 	n, err := f.File.Write(b)
