@@ -224,7 +224,13 @@ func (d *smallDisks) anyFull() (full bool) {
 
 func (d *smallDisks) withinAMinute(what string, holds func() bool) {
 	for began := time.Now(); !holds(); time.Sleep(time.Second) {
-		require.Less(d, time.Since(began), time.Minute, what)
+		if time.Since(began) < time.Minute {
+			continue
+		}
+		for id := range d.servers {
+			d.Logf("%d KiB used: %v", d.disks[id].Used()>>10, d.status(id))
+		}
+		require.FailNow(d, "not within a minute: "+what)
 	}
 	time.Sleep(time.Second) // The other nodes learn of it.
 }

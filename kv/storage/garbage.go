@@ -147,11 +147,12 @@ func (p *Pebble) noteRange(lo, hi []byte, limit uint64) {
 	}
 }
 
-// noteOldGarbage uses Pebble's estimates for what was deleted before the engine was opened.
-func (p *Pebble) noteOldGarbage(old []pebble.SSTableInfo) {
-	var newest pebble.SeqNum
-	for i := range old {
-		newest = max(newest, old[i].LargestSeqNum)
+// noteTombstones adds Pebble's estimates, for the garbage that has no samples: it was deleted
+// before the engine was opened, or the sampling has missed its table.
+func (p *Pebble) noteTombstones() {
+	// Pebble needs some time to load the statistics of new tables.
+	if !sleep.For(p.reclaimer.ctx, p.opts.ReclaimDelay/2) {
+		return
 	}
 	tables, err := p.tables()
 	if err != nil {
@@ -160,7 +161,7 @@ func (p *Pebble) noteOldGarbage(old []pebble.SSTableInfo) {
 	for i := range tables {
 		t := &tables[i]
 		garbage := t.TableStats.PointDeletionsBytesEstimate + t.TableStats.RangeDeletionsBytesEstimate
-		if garbage > 0 && t.SmallestSeqNum <= newest && p.reclaimer.ctx.Err() == nil {
+		if garbage > 0 && p.reclaimer.ctx.Err() == nil {
 			lo, hi := boundsOf(t)
 			p.noteRange(lo, hi, garbage)
 		}

@@ -60,10 +60,8 @@ func (p *Pebble) minGarbage() uint64 { return p.opts.MemTableBytes / 32 }
 // reclaimAll runs until the engine stops.
 func (p *Pebble) reclaimAll() {
 	r := p.reclaimer
-	// Pebble needs some time to load the statistics of its tables.
-	if old, _ := p.tables(); len(old) > 0 && sleep.For(r.ctx, p.opts.ReclaimDelay) {
-		p.noteOldGarbage(old)
-	}
+	p.noteTombstones()
+	var surveyed uint64
 	for {
 		select {
 		case <-r.ctx.Done():
@@ -79,28 +77,32 @@ func (p *Pebble) reclaimAll() {
 			continue
 		}
 		r.garbage.skip.Store(0)
-		p.reclaim()
+		// Only new deletions lead to another survey, since an open snapshot keeps its tombstones.
+		if p.reclaim() && r.deleted.Load()-surveyed >= p.minGarbage() {
+			p.noteTombstones()
+			surveyed = r.deleted.Load()
+		}
 	}
 }
 
 // reclaim compacts the ranges of the tables that have enough garbage. It takes one table at a time,
-// from the lowest level up, so it needs little free space. Pebble reports disk errors itself.
-func (p *Pebble) reclaim() {
+// from the lowest level up, so it needs little free space. It reports whether there were any.
+// Pebble reports disk errors itself.
+func (p *Pebble) reclaim() (found bool) {
 	r := p.reclaimer
 	samples := r.garbage.take()
 	defer r.garbage.putBack(samples)
 	tables, err := p.tables()
 	if err != nil {
-		return
+		return false
 	}
 	rewrite := uint64(usualRewrite)
 	if p.room.short.Load() {
 		rewrite = shortRewrite
 	}
 	if sumOf(samples) < max(p.minGarbage(), min(sizeOf(tables), upperLevels)/rewrite/2) {
-		return
+		return false
 	}
-	var flushed bool
 	for i := range slices.Backward(tables) {
 		lo, hi := boundsOf(&tables[i])
 		garbage := within(samples, lo, hi)
@@ -109,15 +111,15 @@ func (p *Pebble) reclaim() {
 		}
 		size, err := p.Size(lo, hi)
 		if err != nil || r.ctx.Err() != nil {
-			return
+			return false
 		}
 		if sumOf(garbage)*rewrite < size {
 			continue
 		}
-		if !flushed && p.Flush() != nil {
-			return
+		if !found && p.Flush() != nil {
+			return false
 		}
-		flushed = true
+		found = true
 		if p.compact(lo, hi) != nil {
 			sleep.Wake(r.wake) // It may fit once other tables have been compacted.
 			continue
@@ -126,6 +128,7 @@ func (p *Pebble) reclaim() {
 			garbage[k].bytes = 0
 		}
 	}
+	return found
 }
 
 // compact compacts a range in all levels, and then rests for as long as the node is busy.
