@@ -1,6 +1,8 @@
 package etcdclients
 
 import (
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfastdb/holdfast/internal/testport"
@@ -119,4 +122,58 @@ func TestPatroniSurvivesFaults(t *testing.T) {
 	replica.await("GET", "/primary", "", `"timeline": 2`)
 	replica.psql.must("insert into rounds values (0)")
 	require.Equal(t, fmt.Sprint(rounds+1), replica.psql.must("select count(*) from rounds"))
+}
+
+// ECLI-7. Each node has a small disk of its own, in a mount namespace, which another keyspace
+// fills.
+func TestPatroniSurvivesFullDisks(t *testing.T) {
+	requireNightly(t, "patroni", "initdb", "psql", "unshare")
+	other := &cluster{t: t, ports: []string{testport.Address(t), testport.Address(t), testport.Address(t)}}
+	nodes := startClusterWith(t, 3, 2, "", func(id uint64, argv []string) []string {
+		const onSmallDisk = `mount -t tmpfs -o size=400m none "$0" && exec "$@" --data "$0/data"`
+		argv = append(argv, "--etcd-listen", "other="+other.ports[id-1])
+		return append([]string{"unshare", "-rm", "sh", "-c", onSmallDisk, t.TempDir()}, argv...)
+	})
+	primary := startPatroni(t, "first", nodes.ports[0])
+	primary.await("GET", "/primary", "", "running")
+	replica := startPatroni(t, "second", nodes.ports[1])
+	replica.await("GET", "/replica", "", "running")
+
+	filler := other.connect(clientv3.Config{})
+	value := make([]byte, 1<<20)
+	_, _ = rand.Read(value) // it never fails
+	put := func() error {
+		_, err := filler.Put(patient(t), "/data/"+rand.Text(), string(value))
+		return err
+	}
+	fill := func() {
+		eventually(t, "a full disk", func() (err error) {
+			for err == nil {
+				err = put()
+			}
+			if errors.Is(err, rpctypes.ErrNoSpace) {
+				return nil
+			}
+			return err
+		})
+	}
+	fill()
+	for began := time.Now(); time.Since(began) < patroniTTL+5*time.Second; time.Sleep(100 * time.Millisecond) {
+		fill()
+	}
+	primary.await("PATCH", "/config", `{"postgresql": {"parameters": {"work_mem": "7MB"}}}`, "7MB")
+	replica.psql.await("7MB", "show work_mem")
+	primary.await("GET", "/primary", "", `"timeline": 1`)
+	replica.await("GET", "/replica", "", "running")
+	require.NotContains(t, strings.ToLower(primary.output()), "demot")
+
+	deleted, err := filler.Delete(patient(t), "/data/", clientv3.WithPrefix())
+	require.NoError(t, err)
+	t.Logf("the disks were full after %d MiB", deleted.Deleted)
+	_, err = filler.Compact(patient(t), deleted.Header.Revision)
+	require.NoError(t, err)
+	for range deleted.Deleted / 2 {
+		eventually(t, "free space", put)
+	}
+	require.NoError(t, nodes.AtRest(patient(t), nodes.Ids()...))
 }

@@ -79,6 +79,11 @@ type cluster struct {
 // startCluster starts a cluster, which must be sharded if it has several nodes. With a directory of
 // `holdfast certs create`, the nodes use TLS.
 func startCluster(t *testing.T, nodes, partitions int, certs string) *cluster {
+	return startClusterWith(t, nodes, partitions, certs, func(_ uint64, argv []string) []string { return argv })
+}
+
+// startClusterWith is startCluster with a change to the command line of each node.
+func startClusterWith(t *testing.T, nodes, partitions int, certs string, change func(id uint64, argv []string) []string) *cluster {
 	c := &cluster{t: t}
 	for range nodes {
 		c.ports = append(c.ports, testport.Address(t))
@@ -92,7 +97,8 @@ func startCluster(t *testing.T, nodes, partitions int, certs string) *cluster {
 		if certs != "" {
 			args = append(args, "--tls-dir", filepath.Join(certs, fmt.Sprint("node-", id)))
 		}
-		return *program, args
+		argv := change(id, append([]string{*program}, args...))
+		return argv[0], argv[1:]
 	}
 	var err error
 	c.Cluster, err = live.NewCluster(cfg)
