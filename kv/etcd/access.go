@@ -19,8 +19,8 @@ import (
 
 var errNoTLS = etcdError(codes.FailedPrecondition, "this node requires TLS: use an https:// endpoint, and the cluster's ca.crt")
 
-// begin authenticates the client of a call, and checks that its address is served. A public call only
-// requires TLS.
+// begin authenticates the client of a call, and checks that its address is served. A public call
+// only requires TLS.
 func (sp *space) begin(ctx context.Context, m *method) (*call, error) {
 	client := sp.port.Client(ctx)
 	caller := service.Trusted()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Binding says which keyspace the clients of an address get. Any name is a valid, empty keyspace, in
-// which every lock is free, so a wrong binding gives a lock a second holder (GATE-5).
+// Binding says which keyspace the clients of an address get. Any name is a valid, empty keyspace,
+// in which every lock is free, so a wrong binding gives a lock a second holder (GATE-5).
 type Binding struct{ Keyspace, Host, Port string }
 
 // BindingOf returns the binding of HOST:PORT, or of a URL without a path.

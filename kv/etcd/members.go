@@ -21,8 +21,8 @@ import (
 // announcePause is the pause after a failed announcement, and after the first successful one.
 const announcePause = time.Second
 
-// keepAnnouncing verifies the addresses of the keyspace, and keeps them in its member list until the
-// server stops. Patroni and Vault replace their endpoints with that list.
+// keepAnnouncing verifies the addresses of the keyspace, and keeps them in its member list until
+// the server stops. Patroni and Vault replace their endpoints with that list.
 func (sp *space) keepAnnouncing() {
 	// The nodes of a new cluster learn of each other within a few short pauses.
 	pause := announcePause

@@ -169,8 +169,8 @@ const maxMessage = 2 << 20
 // and for thousands of calls.
 const maxIntakeShares = 8
 
-// intakeLimits returns the limits of each method, for one of a node's keyspaces. Watches and renewals
-// have budgets of their own, so that other calls cannot starve them.
+// intakeLimits returns the limits of each method, for one of a node's keyspaces. Watches and
+// renewals have budgets of their own, so that other calls cannot starve them.
 func intakeLimits(keyspaces int) func(fullMethod string) *intake.Limits {
 	const kib, mib = 1 << 10, 1 << 20
 	shares := min(keyspaces, maxIntakeShares)

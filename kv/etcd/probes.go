@@ -44,8 +44,8 @@ func (sp *space) serveReady(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, "ok\n") // the client may be gone
 }
 
-// serveHealth serves /health. With serializable=true it is a liveness probe, which must not fail for
-// anything that a restart does not cure.
+// serveHealth serves /health. With serializable=true it is a liveness probe, which must not fail
+// for anything that a restart does not cure.
 func (sp *space) serveHealth(w http.ResponseWriter, r *http.Request) {
 	var err error
 	if options := r.URL.Query(); options.Get("serializable") != "true" {

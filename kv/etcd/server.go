@@ -24,7 +24,8 @@ const (
 	DefaultProgressInterval, MinProgressInterval = 10 * time.Minute, 100 * time.Millisecond
 	// requestTimeout is etcd's default timeout of a write. Here it also bounds each page of a read.
 	requestTimeout = 7 * time.Second
-	// defaultMemory is the default of Limits.Memory. Kubernetes lists hundreds of megabytes at once.
+	// defaultMemory is the default of Limits.Memory. Kubernetes lists hundreds of megabytes at
+	// once.
 	defaultMemory = 1 << 30
 	// defaultMaxConns is the default of Config.MaxConns.
 	defaultMaxConns = 1024
@@ -41,8 +42,8 @@ type Keyspace struct {
 	// Verified is set for a new address. The server compares it with the rest of the cluster, and
 	// calls Verified before it serves it (GATE-5).
 	Verified func()
-	// Guessed is set if the operator may have meant another name. Verification then requires that the
-	// keyspace has been used.
+	// Guessed is set if the operator may have meant another name. Verification then requires that
+	// the keyspace has been used.
 	Guessed bool
 }
 
@@ -79,18 +80,19 @@ type Config struct {
 	// IsMember reports whether another node still belongs to the cluster. If it is nil, the server
 	// presents itself as the only member.
 	IsMember func(node uint64) bool
-	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It returns
-	// nil if there is no such replica, and may be nil itself.
+	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It
+	// returns nil if there is no such replica, and may be nil itself.
 	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
-	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be nil.
+	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be
+	// nil.
 	NoSpace func(bytes int64) bool
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.
 	MaxConns int
 	Limits   Limits
-	// LogSyncs and Applies are the histograms of the node's writes to its log and to its engine. Both
-	// may be nil.
+	// LogSyncs and Applies are the histograms of the node's writes to its log and to its engine.
+	// Both may be nil.
 	LogSyncs, Applies prometheus.Metric
 	// Secure, Diversion and Metrics may be nil.
 	Secure    *dial.Secure

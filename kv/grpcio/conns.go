@@ -150,9 +150,9 @@ func (c *Conns) add(raw net.Conn) *conn {
 	return n
 }
 
-// The connections of kind connUnauthenticated may use the free slots of clients, within these bounds.
-// A client with a token connects to all nodes, and may never make a call on most of them. It would
-// reopen each connection that is closed.
+// The connections of kind connUnauthenticated may use the free slots of clients, within these
+// bounds. A client with a token connects to all nodes, and may never make a call on most of them.
+// It would reopen each connection that is closed.
 const minUnauthenticated, maxUnauthenticated = 256, 4096
 
 // excess returns a connection of unknown kind that must be closed since there are too many, or nil.

@@ -151,8 +151,8 @@ func TestNothingIdleDelaysAStop(t *testing.T) {
 	require.ErrorContains(t, err, "the node is stopping")
 }
 
-// GRPC-9: clients with tokens keep their idle connections while there is room, and these keep nobody
-// out.
+// GRPC-9: clients with tokens keep their idle connections while there is room, and these keep
+// nobody out.
 func TestIdleConnectionsWithoutCertificatesUseFreeSlots(t *testing.T) {
 	const limit, forClients = 4000, 3000
 	conns := NewConns(limit, slog.New(slog.DiscardHandler))

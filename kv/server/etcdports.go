@@ -115,8 +115,8 @@ func (s *Server) describeEtcdPorts(st *kvpb.NodeStatus) {
 	}
 }
 
-// etcdRefusal returns why a port refuses its clients, or "". The node is then not ready, which keeps
-// a rolling update from taking the mistake to the other nodes.
+// etcdRefusal returns why a port refuses its clients, or "". The node is then not ready, which
+// keeps a rolling update from taking the mistake to the other nodes.
 func (s *Server) etcdRefusal() string {
 	for i := range s.keyspaces {
 		if refusal := s.etcd.Refusal(i); refusal != "" {

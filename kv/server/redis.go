@@ -10,9 +10,9 @@ import (
 )
 
 // CheckRedisAddress returns an error if other machines could reach the Redis port without
-// authenticating. hasTLS is set if the node has a certificate: optional TLS is a deliberate step, in
-// which existing clients must keep their access. insecure is set if the operator
-// has confirmed that the node is meant to be insecure.
+// authenticating. hasTLS is set if the node has a certificate: optional TLS is a deliberate step,
+// in which existing clients must keep their access. insecure is set if the operator has confirmed
+// that the node is meant to be insecure.
 func CheckRedisAddress(address string, hasTLS, insecure bool) error {
 	if address == "" {
 		return nil
