@@ -95,6 +95,9 @@ type run struct {
 	operator kvpb.KVClient
 	clients  map[secure.Role]*grpc.ClientConn
 	methods  []protoreflect.MethodDescriptor
+	// etcdClients are like clients, for the port of the keyspace. revision is its last known one.
+	etcdClients map[secure.Role]*grpc.ClientConn
+	revision    int64
 	// redisNames are the commands that the node says it has.
 	redisNames []string
 	bigValue   []byte
@@ -107,9 +110,11 @@ func newRun(t *testing.T, seed uint64, partitions int, tls bool) *run {
 	r := &run{
 		node: startNode(t, partitions, tls), generator: &generator{Rand: rand.New(rand.NewPCG(seed, uint64(partitions)))},
 		clients: map[secure.Role]*grpc.ClientConn{}, slots: make(chan struct{}, 16), bigValue: bytes.Repeat([]byte("big "), 1<<18),
+		etcdClients: map[secure.Role]*grpc.ClientConn{},
 	}
 	for role, name := range map[secure.Role]string{"": "", secure.Viewer: "screen", secure.User: "app", secure.Operator: "admin", secure.Node: "2"} {
 		r.clients[role] = r.connect(role, name)
+		r.etcdClients[role] = r.connectTo(r.Etcd, role, name)
 	}
 	r.operator = kvpb.NewKVClient(r.connect(secure.Operator, "test"))
 	files := []protoreflect.FileDescriptor{
@@ -124,6 +129,7 @@ func newRun(t *testing.T, seed uint64, partitions int, tls bool) *run {
 		}
 	}
 	r.preparePartitions()
+	r.checkKeyspace()
 	if !tls {
 		table := r.exchange(r.Redis, []byte("*1\r\n$7\r\nCOMMAND\r\nQUIT\r\n"), hang)
 		for _, match := range regexp.MustCompile(`\$\d+\r\n([a-z]+)\r\n:`).FindAllSubmatch(table, -1) {
@@ -139,7 +145,11 @@ func newRun(t *testing.T, seed uint64, partitions int, tls bool) *run {
 }
 
 func (r *run) connect(role secure.Role, name string) *grpc.ClientConn {
-	conn, err := dial.Node(r.GRPC, r.opener(role, name), dial.KeepAlive(hang))
+	return r.connectTo(r.GRPC, role, name)
+}
+
+func (r *run) connectTo(address string, role secure.Role, name string) *grpc.ClientConn {
+	conn, err := dial.Node(address, r.opener(role, name), dial.KeepAlive(hang))
 	require.NoError(r.t, err)
 	r.t.Cleanup(func() { _ = conn.Close() })
 	return conn
@@ -161,6 +171,7 @@ func (r *run) preparePartitions() {
 	}
 	if r.authority != nil {
 		grant := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_GRANT, Role: "user", Names: []string{"app"}, Prefixes: [][]byte{[]byte("a/")}, Read: true, Write: true}
+		grant.Prefixes = append(grant.Prefixes, []byte("etcd/"+keyspaceName+"/a/"))
 		r.until("the user has a grant", func(ctx context.Context) bool {
 			resp, _ := kvpb.NewClusterClient(r.clients[secure.Operator]).Access(ctx, grant)
 			return resp.GetCode() == kvpb.Code_OK
@@ -179,7 +190,7 @@ func (r *run) play(floods []flood) {
 		r.checkServes("the flood of " + f.name)
 		cancel()
 	}
-	for step := range repetitions(600, 300) {
+	for step := range repetitions(780, 390) {
 		r.checkRuns(fmt.Sprint("step ", step))
 		r.step()
 	}
@@ -193,12 +204,14 @@ func (r *run) play(floods []flood) {
 // step starts one generated call.
 func (r *run) step() {
 	var call func()
-	switch n := r.IntN(20); {
+	switch n := r.IntN(26); {
+	case n >= 20:
+		call = r.etcdCall()
 	case n < 3 && len(r.redisNames) > 0:
 		data := r.redisCommands(r.redisNames)
 		call = func() { r.exchange(r.Redis, append(data, "QUIT\r\n"...), abandonAfter) }
 	case n == 3:
-		address, data := pick(r.generator, r.HTTP, r.HTTP, r.GRPC, r.Redis), r.httpRequest()
+		address, data := pick(r.generator, r.HTTP, r.HTTP, r.GRPC, r.Redis, r.Etcd), r.httpRequest()
 		call = func() { r.exchange(address, data, abandonAfter) }
 	default:
 		call = r.rpc()
@@ -318,6 +331,7 @@ func (r *run) must(client kvpb.KVClient, req *kvpb.Request) (resp *kvpb.Response
 // checkServes checks that each partition accepts a write and has kept its large value.
 func (r *run) checkServes(after string) {
 	r.t.Log("checking the node after", after)
+	r.checkKeyspace()
 	for _, p := range r.partitions {
 		resp := r.must(r.operator, &kvpb.Request{Kind: kvpb.RequestKind_WRITE, Ops: []*kvpb.Op{
 			{Kind: kvpb.OpKind_PUT, Key: p.keys[0], Value: []byte("1")}, {Kind: kvpb.OpKind_GET, Key: p.big},

@@ -29,6 +29,8 @@ type partition struct {
 type generator struct {
 	*rand.Rand
 	partitions []*partition
+	// depth counts the messages that are being filled.
+	depth int
 }
 
 func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
@@ -121,6 +123,12 @@ func (g *generator) set(m protoreflect.Message, f protoreflect.FieldDescriptor) 
 }
 
 func (g *generator) fill(m protoreflect.Message) {
+	const maxDepth = 6 // Transactions of etcd's API nest without an end.
+	if g.depth == maxDepth {
+		return
+	}
+	g.depth++
+	defer func() { g.depth-- }()
 	for i := range m.Descriptor().Fields().Len() {
 		if g.IntN(2) == 0 {
 			g.set(m, m.Descriptor().Fields().Get(i))

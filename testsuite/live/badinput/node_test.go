@@ -40,7 +40,7 @@ type nodeSettings struct {
 	Partitions  int
 	New         bool
 	// The node inherits the listeners for these addresses, in this order.
-	GRPC, Redis, HTTP string
+	GRPC, Redis, HTTP, Etcd string
 }
 
 func TestMain(m *testing.M) {
@@ -78,9 +78,10 @@ func (s *nodeSettings) config() server.Config {
 	return server.Config{
 		Node: 1, ClusterName: clusterName, Members: map[env.NodeID]string{1: s.GRPC}, RedisAddress: s.Redis, MetricsAddress: s.HTTP,
 		Dir: s.Dir, New: s.New, TLSDir: s.TLSDir, Partitions: s.Partitions, Replicas: min(s.Partitions, 1), CacheBytes: 16 << 20,
+		Etcd:   []server.Keyspace{{Name: keyspaceName, Address: s.Etcd}},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})),
 		Listen: func(_, address string) (net.Listener, error) {
-			return net.FileListener(os.NewFile(map[string]uintptr{s.GRPC: 3, s.Redis: 4, s.HTTP: 5}[address], address))
+			return net.FileListener(os.NewFile(map[string]uintptr{s.GRPC: 3, s.Redis: 4, s.HTTP: 5, s.Etcd: 6}[address], address))
 		},
 		// Generated requests contain addresses, which must never be contacted.
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
@@ -118,7 +119,7 @@ type node struct {
 
 func startNode(t *testing.T, partitions int, tls bool) *node {
 	n := &node{t: t, nodeSettings: nodeSettings{Dir: filepath.Join(t.TempDir(), "data"), Partitions: partitions, New: true}}
-	for _, address := range []*string{&n.GRPC, &n.Redis, &n.HTTP} {
+	for _, address := range []*string{&n.GRPC, &n.Redis, &n.HTTP, &n.Etcd} {
 		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		require.NoError(t, err)
 		port, err := l.File()
