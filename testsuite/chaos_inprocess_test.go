@@ -39,7 +39,9 @@ var scenes = []string{
 	"repeated calls of Lock that kept their token", "places in a queue compared after a repeated Lock", "calls of Lock that gave up",
 	"TTLs compared after a restore", "locks of a backup acquired after its restore", "Store leases ended after a restore",
 	"held locks acquired after a recovery", "watches ended by a node that was cut off", "interrupted writes with an unknown outcome",
-	"model responses checked", "model keys expired",
+	"model responses checked", "model keys expired", "TTLs compared after a rejected transaction",
+	"concurrent etcd ranges checked", "etcd leases expired", "etcd renewals behind another on their stream",
+	"etcd ranges of several pages that a write overtook", "etcd writes that were applied without a response",
 }
 
 // checks are the counters of activities that give up at an error, since faults may explain it. If
@@ -55,6 +57,10 @@ var checks = []string{
 	"calls while permissions changed", "changes of health seen", "connections broken at a random byte",
 	"connections that were slow to open", "connections timed out", "leaders seen", "log entries compared",
 	"nodes that were ready after healing", "scheduled backups checked", "unsynced sectors and names lost",
+	"etcd ranges that failed halfway", "etcd calls denied", "etcd watches that survived an outage",
+	"interrupted etcd writes with an unknown outcome", "restored keys of keyspaces compared with the model",
+	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
+	"etcd watches created during an outage", "applied writes that a stop interrupted",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
@@ -145,7 +151,8 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	}
 	for _, m := range []etcdtest.Method{
 		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch,
-		etcdtest.Grant, etcdtest.Revoke, etcdtest.KeepAlive, etcdtest.TimeToLive, etcdtest.Leases,
+		etcdtest.Grant, etcdtest.Revoke, etcdtest.KeepAlive, etcdtest.TimeToLive, etcdtest.Leases, etcdtest.RangeStream,
+		etcdtest.MemberList, etcdtest.Status, etcdtest.Alarm, etcdtest.Defragment, etcdtest.AuthStatus, etcdtest.Authenticate,
 	} {
 		succeeded["etcd "+m.Name] = false
 	}

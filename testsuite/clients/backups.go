@@ -20,15 +20,20 @@ import (
 
 // Backup is the content of a backup, as it was read back from its files.
 type Backup struct {
+	// Began is when its snapshot was requested.
+	Began time.Time
+
 	id, newest uint64
 	pairs      []client.Pair
-	// keyspaces come from the same cluster snapshot, but do not pass through the files.
-	keyspaces []savedRecord
+	keyspaces  []savedRecord
 	// reached is the highest version that the clients of the old cluster ever saw, and leases are
 	// all the leases that Store granted to them.
 	reached uint64
 	leases  []*storeLease
 }
+
+// keyspacePage is small enough that the few records of a run's keyspaces take several pages.
+const keyspacePage = 5
 
 const backupDir = "backups"
 
@@ -83,7 +88,7 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 	if err != nil {
 		return err
 	}
-	keyspaces, err := keyspacesOf(ctx, r.snapshot, r.spec.Page)
+	keyspaces, err := keyspacesOf(ctx, r.snapshot, min(r.spec.Page, keyspacePage))
 	if err != nil {
 		return err
 	}
@@ -102,11 +107,12 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 		h.Parent, kind = parent.ID, "incremental backups"
 	}
 	var got []client.Pair
-	if err = d.save(dir, h, chain, parts); err == nil {
-		got, err = d.load(h.ID)
+	var records []savedRecord
+	if err = d.save(dir, h, chain, parts, keyspaces); err == nil {
+		got, records, err = d.load(h.ID)
 	}
 	if err == nil {
-		err = sameContent(got, want)
+		err = errors.Join(sameContent(got, want), sameRecords(records, keyspaces))
 	}
 	if err != nil {
 		d.violate(snapshots.Oracle, "backup", "a backup that continues %d others: %v", len(chain), err)
@@ -122,7 +128,7 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 	}
 	d.weights += weight
 	if s.IntN(d.weights) < weight {
-		d.chosen = &Backup{id: uint64(h.ID), newest: h.Newest(), pairs: got, keyspaces: keyspaces}
+		d.chosen = &Backup{Began: r.began, id: uint64(h.ID), newest: h.Newest(), pairs: got, keyspaces: records}
 	}
 	return nil
 }
@@ -151,13 +157,18 @@ func headerOf(s *client.Snapshot, id backup.ID) *backup.Header {
 }
 
 // save writes a backup that continues chain, or a full backup if chain is nil.
-func (d *backupDriver) save(dir *backup.Directory, h *backup.Header, chain []*backup.File, parts [][]client.Pair) error {
+func (d *backupDriver) save(dir *backup.Directory, h *backup.Header, chain []*backup.File, parts [][]client.Pair, keyspaces []savedRecord) error {
 	entries := func(yield func(backup.Entry, error) bool) {
 		for i, pairs := range parts {
 			for _, p := range pairs {
 				if !yield(backup.Entry{Partition: h.Parts[i].Partition, Key: p.Key, Value: p.Value, Version: p.Version, TTL: p.TTL, Leased: p.Leased, Lease: p.Lease}, nil) {
 					return
 				}
+			}
+		}
+		for _, r := range keyspaces {
+			if !yield(r.entry, nil) {
+				return
 			}
 		}
 	}
@@ -184,31 +195,39 @@ func (d *backupDriver) save(dir *backup.Directory, h *backup.Header, chain []*ba
 }
 
 // load reads a backup together with the earlier backups that it builds on.
-func (d *backupDriver) load(id backup.ID) (pairs []client.Pair, err error) {
+func (d *backupDriver) load(id backup.ID) (pairs []client.Pair, keyspaces []savedRecord, err error) {
 	dir, err := backup.ReadDirectory(d.disk, backupDir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	file := dir.Find(id)
 	if file == nil {
-		return nil, errors.New("it is not in its directory")
+		return nil, nil, errors.New("it is not in its directory")
 	}
 	files, err := dir.Chain(file)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	chain, err := backup.Open(d.disk, files)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer chain.Close()
 	for e, err := range chain.All() {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if e.InKeyspace() {
+			r, err := recordOf(e)
+			if err != nil {
+				return nil, nil, err
+			}
+			keyspaces = append(keyspaces, r)
+			continue
 		}
 		pairs = append(pairs, client.Pair{Key: slices.Clone(e.Key), Value: slices.Clone(e.Value), Version: e.Version, TTL: e.TTL, Leased: e.Leased, Lease: e.Lease})
 	}
-	return pairs, nil
+	return pairs, keyspaces, nil
 }
 
 // sameContent compares a backup with its snapshot. No TTL may be shorter (BAK-6).

@@ -24,11 +24,23 @@ type Outage struct {
 	Begin func()
 	// End ends the fault, once all writes have returned.
 	End func()
+	// Counters are incremented too, through front ends that this package does not have.
+	Counters []Counter
+}
+
+// Counter is a number that starts at 0, and that clients increment through the node of an Outage.
+type Counter struct {
+	Name      string
+	Increment func(context.Context) history.Outcome
+	// Read retries until its context ends.
+	Read func(context.Context) (int64, error)
 }
 
 // tally counts the outcomes of the increments of one key, which all use one front end.
 type tally struct {
 	front frontEnd
+	// counter replaces front and key, if it is not nil.
+	counter *Counter
 	// pipelined makes a Redis front end send several commands at once, which its node combines.
 	pipelined             bool
 	key                   []byte
@@ -41,15 +53,21 @@ type tally struct {
 //
 // Call it after Finish, in a healthy cluster.
 func (r *Run) Interrupt(ctx context.Context, s *rand.Rand, o Outage) error {
-	const writers = 6
 	a := r.anyActor(s)
 	var tallies []*tally
 	for i, f := range []frontEnd{redisFront{a, o.Node}, redisFront{a, o.Node}, grpcFront{a, o.Node}, storeFront{a, o.Node}} {
 		tallies = append(tallies, &tally{front: f, pipelined: i == 0, key: fmt.Appendf(nil, "interrupted/%x", s.Uint64())})
 	}
+	for i := range o.Counters {
+		tallies = append(tallies, &tally{counter: &o.Counters[i]})
+	}
 	var started, ended sync.WaitGroup
 	var stop atomic.Bool
 	for _, t := range tallies {
+		writers := 6
+		if t.counter != nil { // These have no batches to fill.
+			writers = 2
+		}
 		for range writers {
 			s := fork(s)
 			started.Add(1)
@@ -79,6 +97,9 @@ func (r *Run) Interrupt(ctx context.Context, s *rand.Rand, o Outage) error {
 func (t *tally) increment(ctx context.Context, s *rand.Rand, a *actor) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, interruptedTimeout)
 	defer cancel()
+	if t.counter != nil {
+		return t.note(a, t.counter.Increment(ctx))
+	}
 	if !t.pipelined {
 		op := client.Op{Kind: client.KindIncrement, Key: t.key, Delta: 1, KeepTTL: true, NoSession: true}
 		return t.note(a, t.front.do(ctx, s, &op).outcome)
@@ -107,21 +128,31 @@ func (t *tally) note(a *actor, outcome history.Outcome) bool {
 	return outcome == history.OK
 }
 
-func (t *tally) check(ctx context.Context, a *actor) error {
+// read returns the count, and describes the counter.
+func (t *tally) read(ctx context.Context, a *actor) (sum int64, name string, err error) {
+	if t.counter != nil {
+		sum, err = t.counter.Read(ctx)
+		return sum, t.counter.Name, err
+	}
 	var got client.Result
-	err := insist(ctx, "reading an interrupted counter", func(int) (err error) {
+	err = insist(ctx, "reading an interrupted counter", func(int) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, a.config.RequestTimeout)
 		defer cancel()
 		got, err = a.client().Get(ctx, t.key)
 		return err
 	})
+	sum, _ = strconv.ParseInt(string(got.Value), 10, 64) // a missing key counts as 0
+	return sum, fmt.Sprintf("%s (key %q)", t.front.name(), t.key), err
+}
+
+func (t *tally) check(ctx context.Context, a *actor) error {
+	sum, name, err := t.read(ctx, a)
 	if err != nil {
 		return err
 	}
-	sum, _ := strconv.ParseInt(string(got.Value), 10, 64) // a missing key counts as 0
 	if least, unknown := t.acknowledged.Load(), t.unknown.Load(); sum < least || sum > least+unknown {
-		a.run.violate(OracleOutcomes, "interrupted", "key %q is %d after %d acknowledged and %d unknown increments through %s",
-			t.key, sum, least, unknown, t.front.name())
+		a.run.violate(OracleOutcomes, "interrupted", "a counter is %d after %d acknowledged and %d unknown increments through %s",
+			sum, least, unknown, name)
 	}
 	return nil
 }

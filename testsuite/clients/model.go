@@ -85,7 +85,7 @@ func (r *Run) checkModel(evidence *verdict.Evidence) *verdict.Violation {
 		return nil
 	}
 	cfg := model.ConfigFor(&logs.limits)
-	cfg.MaxClockDrift = r.fastestClock()
+	cfg.MaxClockDrift = fastestClock(r.plan)
 	m := model.New(cfg)
 	defer m.AddEvidence(evidence)
 	for _, e := range logs.collected() {

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // entry is an operation whose call is recorded in the ledger.
@@ -54,11 +55,14 @@ func (a *actor) enter(front string, op *client.Op) *entry {
 
 // fastestClock returns by how many parts per million a clock may run fast, according to the plan or
 // the default of --max-clock-drift.
-func (r *Run) fastestClock() int64 { return max(r.plan.FastestClock(), 10_000) }
+func fastestClock(p *plan.Plan) int64 { return max(p.FastestClock(), 10_000) }
 
 // minLifetime returns how long a key with a TTL lives at least.
-func (r *Run) minLifetime(ttl time.Duration) time.Duration {
-	return time.Duration(float64(ttl) / (1 + float64(r.fastestClock())/1e6))
+func (r *Run) minLifetime(ttl time.Duration) time.Duration { return MinLifetime(r.plan, ttl) }
+
+// MinLifetime returns how long a TTL lasts at least, with the clocks of a plan.
+func MinLifetime(p *plan.Plan, ttl time.Duration) time.Duration {
+	return time.Duration(float64(ttl) / (1 + float64(fastestClock(p))/1e6))
 }
 
 // leave records the return of the operation: the fate of its writes, and what it read. A batch

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
@@ -17,6 +18,35 @@ import (
 type savedRecord struct {
 	name string
 	*etcdpb.Record
+	// entry is the record as a backup has it.
+	entry backup.Entry
+}
+
+// recordOf decodes a copy of an entry.
+func recordOf(e backup.Entry) (savedRecord, error) {
+	e.Key = slices.Clone(e.Key)
+	e.Value = slices.Clone(e.Value)
+	r := savedRecord{keyspace.NameOf(e.Key), &etcdpb.Record{}, e}
+	return r, proto.Unmarshal(e.Value, r.Record)
+}
+
+// sameRecords compares the keyspaces of a backup with those of its snapshot.
+func sameRecords(got, want []savedRecord) error {
+	if !slices.EqualFunc(got, want, func(a, b savedRecord) bool { return a.name == b.name && proto.Equal(a.Record, b.Record) }) {
+		return fmt.Errorf("its keyspaces have %v in place of %v", got, want)
+	}
+	return nil
+}
+
+// Revision returns the revision at which a keyspace was saved. It is 1, as for a new keyspace, if
+// the backup does not have it.
+func (b *Backup) Revision(name string) int64 {
+	for _, r := range b.keyspaces {
+		if r.name == name && r.Revision != 0 {
+			return r.Revision
+		}
+	}
+	return 1
 }
 
 // keyspacesOf reads the records of all keyspaces, in pages of at most limit records.
@@ -29,8 +59,8 @@ func keyspacesOf(ctx context.Context, s *client.Snapshot, limit int) (all []save
 				return nil, err
 			}
 			for _, p := range pairs {
-				r := savedRecord{keyspace.NameOf(p.Key), &etcdpb.Record{}}
-				if err := proto.Unmarshal(p.Value, r.Record); err != nil {
+				r, err := recordOf(backup.Entry{Partition: part.Partition | backup.KeyspaceBit, Key: p.Key, Value: p.Value, Version: p.Version})
+				if err != nil {
 					return nil, err
 				}
 				all, page.From = append(all, r), p.Key

@@ -71,7 +71,7 @@ func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec 
 	if spec.Page == 0 {
 		return nil
 	}
-	r := &snapshotReader{Run: d.Run, snapshot: snapshot, spec: spec}
+	r := &snapshotReader{Run: d.Run, snapshot: snapshot, spec: spec, began: read.Call.Time}
 	parts, err := r.parts(ctx, nil)
 	if err != nil {
 		return err
@@ -111,6 +111,7 @@ type snapshotReader struct {
 	*Run
 	snapshot *client.Snapshot
 	spec     *snapshots.Snapshot
+	began    time.Time
 }
 
 // parts returns the pairs of each partition in ascending order. Values are omitted up to the

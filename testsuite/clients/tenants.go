@@ -161,6 +161,7 @@ func (d *tenantDriver) finish(ctx context.Context) error {
 	for waited := 0; waited < 3 && !d.upgraded(); waited++ { // a node that stays dead prevents the upgrade
 		sleep.For(ctx, time.Second)
 	}
+	d.rejectCalls(a)
 	var l *storeLease
 	stop := func() {}
 	defer func() { stop() }()

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
@@ -84,6 +86,28 @@ func abandonCalls(ctx context.Context, r *Run, s *rand.Rand, check func(*Node)) 
 	sleep.For(ctx, abandonAfter)
 	go func() { _, _ = io.Copy(io.Discard, redis) }()
 	check(n)
+	requireServed(ctx, n, &conns, n.Address(), storepb.Store_Get_FullMethodName, get.GetGet())
+	requireServed(ctx, n, &conns, n.etcdAddress(), "/etcdserverpb.KV/Range", &etcdpb.RangeRequest{Key: key, KeysOnly: true})
+}
+
+// requireServed requires that an idle node does not keep rejecting a read as overloaded on a
+// connection whose responses were abandoned.
+func requireServed(ctx context.Context, n *Node, conns *dial.Pool, address, method string, req proto.Message) {
+	const attempts = 10
+	conn, err := conns.Get(address)
+	if err != nil {
+		return
+	}
+	for range attempts {
+		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		err = conn.Invoke(attempt, method, req, &etcdpb.Empty{})
+		cancel()
+		if status.Code(err) != codes.ResourceExhausted {
+			return
+		}
+		time.Sleep(time.Second)
+	}
+	n.violate(OracleLeaks, "connection", "holds no memory for its clients, but rejects %s after abandoned calls: %v", method, err)
 }
 
 // abandonAfter is enough time for most responses to begin.

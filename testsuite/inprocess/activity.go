@@ -42,6 +42,7 @@ var activities = []struct {
 	{"mistakes", newMistakes},
 	{"redis-dialog", newRedisDialog},
 	{"etcd", newEtcdClients},
+	{"etcd-crowd", newEtcdCrowd},
 	{"cut-off", newCutOff},
 	{"restoration", newRestoration},
 	{"revocation", newRevocation},

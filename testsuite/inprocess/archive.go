@@ -23,9 +23,10 @@ const OracleArchive = "archive"
 // archive is a directory into which two clusters are backed up for days. That takes too long with
 // real nodes, so the clusters are maps.
 type archive struct {
-	random *rand.Rand
-	disk   *memfs.Disk
-	files  env.FS
+	// records draws the changes of keyspaces, and random all else.
+	random, records *rand.Rand
+	disk            *memfs.Disk
+	files           env.FS
 	// states has the keys of each backup that was committed and not pruned.
 	states map[backup.ID]map[string]backup.Entry
 }
@@ -43,6 +44,7 @@ const archiveDir = "."
 func newArchive(r *Run) *Activity {
 	return &Activity{Check: func() {
 		a := &archive{random: r.Stream("archive"), disk: memfs.NewDisk(r.Plan.Seed), states: map[backup.ID]map[string]backup.Entry{}}
+		a.records = r.Stream("archive/keyspaces")
 		a.files = storage.Files(a.disk.Mount())
 		clusters := []*archived{{id: 1, keys: map[string]backup.Entry{}}, {id: 2, keys: map[string]backup.Entry{}}}
 		for day := range 8 {
@@ -67,6 +69,7 @@ func (a *archive) day(c *archived, day int) error {
 			delete(c.keys, key)
 		}
 	}
+	a.changeKeyspace(c)
 	dir, err := backup.ReadDirectory(a.files, archiveDir)
 	if err != nil {
 		return err
@@ -89,6 +92,20 @@ func (a *archive) day(c *archived, day int) error {
 		return err
 	}
 	return a.prune(dir, h, 1+s.IntN(2))
+}
+
+// changeKeyspace changes some records of a keyspace. They all have the same version, and their
+// names sort after the other keys, as their partition does.
+func (a *archive) changeKeyspace(c *archived) {
+	s := a.records
+	for range s.IntN(4) {
+		key := fmt.Sprint("space\x00", s.IntN(4))
+		c.version++
+		c.keys[key] = backup.Entry{Partition: backup.KeyspaceBit, Key: []byte(key), Value: fmt.Append(nil, s.IntN(20)), Version: 1}
+		if s.IntN(3) == 0 {
+			delete(c.keys, key)
+		}
+	}
 }
 
 // save writes a full or an incremental backup. Some attempts are restarted or given up.

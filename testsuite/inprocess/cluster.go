@@ -53,6 +53,8 @@ type Cluster struct {
 	PKI *PKI
 
 	run *Run
+	// keyspaces has the names of the keyspaces that the nodes serve.
+	keyspaces []string
 	// observe returns the observer of a process. It may be nil.
 	observe func(*process) node.Observer
 }

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"cmp"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -35,6 +36,9 @@ func (p *process) config() server.Config {
 	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
 	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
 	t.NoWriteStalls = true
+	if v.OwnClientDelay > 0 {
+		t.OwnClient = delayOwnClient(v.OwnClientDelay, new(atomic.Bool))
+	}
 	if h := c.Plan.Sharding; h != nil && t.MaxHeld > 0 { // the plan's watches stay open in each partition
 		t.MaxHeld += (h.Partitions - 1) * t.MaxHeld / 2
 	}

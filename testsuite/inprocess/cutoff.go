@@ -22,6 +22,10 @@ const OracleCutOff = "cut-off"
 // It must do so within cutOffTime and cutOffTimeouts election timeouts.
 const cutOffTime, cutOffTimeouts = 3 * time.Second, 10
 
+func cutOffBound(r *Run) time.Duration {
+	return cutOffTime + cutOffTimeouts*r.Plan.Settings.ElectionTimeout
+}
+
 // newCutOff cuts a node of the healed cluster off from all other nodes, but not from its clients.
 func newCutOff(r *Run) *Activity {
 	s := r.Stream("cut-off")
@@ -64,13 +68,19 @@ func newCutOff(r *Run) *Activity {
 		if err != nil {
 			return fmt.Errorf("watching on %v: %w", n, err)
 		}
+		outage := prepareEtcdOutage(ctx, r, n)
 		// Some groups become quiescent meanwhile.
 		sleep.For(ctx, plan.Between(s, 0, 15*r.Plan.Settings.ElectionTimeout))
 		r.Logf("CUTTING OFF %v", n)
 		block(r, s.IntN(3) == 0, func(from, to *Node) bool { return from == n || to == n })
 		defer unblock(r)
 		requireEnd(r, n, next, cancel)
-		return nil
+		if outage == nil || ctx.Err() != nil {
+			return nil
+		}
+		outage.during(ctx)
+		unblock(r)
+		return outage.after(ctx)
 	}}
 }
 
@@ -89,7 +99,7 @@ func dependentNodes(c *Cluster) (nodes []*Node) {
 
 // requireEnd reads a watch until it ends, or until it is time to cancel it.
 func requireEnd(r *Run, n *Node, next func() (bool, error), cancel func()) {
-	bound, began := cutOffTime+cutOffTimeouts*r.Plan.Settings.ElectionTimeout, time.Now()
+	bound, began := cutOffBound(r), time.Now()
 	defer time.AfterFunc(bound, cancel).Stop()
 	var err error
 	for err == nil {

@@ -69,13 +69,17 @@ func (l *lostMajority) holdLocks(run context.Context, through *Node) {
 }
 
 // hasWholeLease reports whether every partition was recovered with its part of the doomed lease.
-func (c *recovered) hasWholeLease() bool {
+func (c *recovered) hasWholeLease() bool { return c.hasDoomedEntries() && len(c.Plan.Limits) == 0 }
+
+// hasDoomedEntries reports whether every partition was recovered with the entries up to the end of
+// holdLocks, at the highest feature level.
+func (c *recovered) hasDoomedEntries() bool {
 	for i, g := range c.recipe.Groups {
 		if g.Commit < c.old.lease.commits[uint64(i+1)] {
 			return false
 		}
 	}
-	return c.old.lease.commits != nil && c.run.upgraded.Load() && len(c.Plan.Limits) == 0
+	return c.old.lease.commits != nil && c.run.upgraded.Load()
 }
 
 // checkHeldLocks requires that the doomed lease can be revoked, and that each lock which was held

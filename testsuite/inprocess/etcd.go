@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -14,11 +13,11 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -30,23 +29,21 @@ const (
 	// etcdCalls is about how many calls are made until healing.
 	etcdCalls = 150
 	// etcdCallsAfterHealing makes up for the calls that the faults have let fail, which are most.
-	etcdCallsAfterHealing = 400
+	etcdCallsAfterHealing = 250
 	// maxInDoubt is the number of writes with an unknown outcome after which only reads follow.
 	maxInDoubt = 4
 )
 
-func (n *Node) etcdAddress() string { return netip.AddrPortFrom(n.ip, etcdPort).String() }
-
 // etcdClients makes one call at a time on a keyspace, while watches follow it.
 type etcdClients struct {
-	run    *Run
-	random *rand.Rand
-	// clients has a client for each node.
-	clients []etcdtest.Client
+	run     *Run
+	random  *rand.Rand
+	clients etcdEndpoints
 	// worlds are the states that explain all responses so far. It is empty until the keyspace has
 	// proved to be new.
 	worlds  []etcdWorld
 	inDoubt int
+	// watches has one watch over gRPC, and then one as JSON.
 	watches []*etcdWatch
 }
 
@@ -62,38 +59,26 @@ func newEtcdClients(r *Run) *Activity {
 	if e.random.IntN(3) != 0 {
 		return nil
 	}
-	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
-		cfg.Etcd = []server.Keyspace{{Name: "chaos", Address: n.etcdAddress()}}
-	})
+	r.Cluster.serveKeyspace(sequentialKeyspace)
 	return &Activity{Attack: e.attack, Finish: e.finish}
 }
 
 // connected calls do while the clients are connected, and the watches run.
 func (e *etcdClients) connected(ctx context.Context, do func()) {
-	e.clients = nil
-	for _, n := range e.run.Cluster.Nodes {
-		c, err := etcdtest.Dial(n.etcdAddress(), e.run.Operator.Dial)
-		if err != nil {
-			panic(fmt.Sprintf("inprocess: %v", err))
-		}
-		defer c.Close()
-		e.clients = append(e.clients, c)
-	}
+	e.clients = e.run.dialKeyspace(sequentialKeyspace)
+	defer e.clients.close()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for _, w := range e.watches {
-		watching.Go(func() { w.follow(ctx, e.clients) })
+	for i, w := range e.watches {
+		watching.Go(func() { e.clients.follow(ctx, e.run.Stream(fmt.Sprint("etcd watch ", i)), i > 0, w) })
 	}
 	do()
 }
 
 func (e *etcdClients) attack(ctx context.Context) {
-	for _, json := range []bool{false, true} {
-		req := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: 2}
-		e.watches = append(e.watches, &etcdWatch{req: req, json: json, random: e.run.Stream(fmt.Sprint("etcd watch ", json))})
-	}
+	e.watches = []*etcdWatch{{req: allEtcdChanges(2)}, {req: allEtcdChanges(2)}}
 	e.connected(ctx, func() {
 		for sleep.For(ctx, plan.Between(e.random, 0, 2*e.run.Plan.HealAt/etcdCalls)) {
 			if len(e.worlds) == 0 {
@@ -137,7 +122,7 @@ func (e *etcdClients) draw() etcdRequest {
 	for e.inDoubt < maxInDoubt && e.random.IntN(3) != 0 {
 		c := g.Command()
 		if c.Grant != nil {
-			c.Grant.TTL = max(c.Grant.TTL, 1e6)
+			c.Grant.TTL = max(c.Grant.TTL, lastingTTL)
 		}
 		if !c.Drop && len(c.Renew) <= 1 {
 			return etcdRequest{command: c}
@@ -152,7 +137,7 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 	c := plan.Pick(e.random, e.clients...)
 	c.JSON = e.random.IntN(2) == 0
 	// Most failures to connect would otherwise leave a write in doubt.
-	if c.Call(ctx, etcdtest.Status, &etcdpb.Empty{}, &etcdpb.StatusResponse{}) != nil {
+	if c.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("absent")}, &etcdpb.Empty{}) != nil {
 		return status.Error(codes.Unavailable, etcdNoLeader)
 	}
 	err := c.Call(ctx, m, req, resp)
@@ -165,12 +150,12 @@ func (e *etcdClients) call(ctx context.Context, req etcdRequest) bool {
 	method, message, resp := req.call()
 	err := e.send(ctx, method, message, resp)
 	failure, executed := etcdFailures[status.Convert(err).Message()]
-	switch text := status.Convert(err).Message(); {
+	switch {
 	case executed:
 	case !slices.Contains([]codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.ResourceExhausted}, status.Code(err)):
 		e.run.Report(verdict.Violationf(OracleEtcd, "error", "%s %v: %v", method.Name, message, err))
 		return false
-	case req.command != nil && text != etcdNoLeader:
+	case req.command != nil && etcdOutcome(err) == history.Unknown:
 		e.inDoubt++
 		for i := range e.worlds {
 			e.worlds[i].late = append(slices.Clip(e.worlds[i].late), req.command)
@@ -212,10 +197,12 @@ func withLateWrites(worlds []etcdWorld) []etcdWorld {
 
 // distinctWorlds removes the worlds that no later call can tell from an earlier one.
 func distinctWorlds(worlds []etcdWorld) []etcdWorld {
+	if len(worlds) == 1 {
+		return worlds
+	}
 	seen := map[string]bool{}
 	return slices.DeleteFunc(worlds, func(w etcdWorld) bool {
-		all := &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}}
-		key := fmt.Sprint(w.late, w.FirstWatchable(), w.Events(all, 2, w.Revision()))
+		key := fmt.Sprint(w.late, w.FirstWatchable(), w.Events(allEtcdChanges(0), 2, w.Revision()))
 		for _, id := range slices.Sorted(slices.Values(w.Leases())) {
 			key += fmt.Sprint(id, w.Query(&etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: id}}).Leases[0].GrantedTTL)
 		}
@@ -241,26 +228,41 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 			e.call(ctx, e.draw())
 		}
 		last := etcdRequest{command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
-		read := etcdRequest{query: &etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}}
+		read := etcdRequest{query: &etcdpb.Query{Page: allEtcdKeys()}}
 		for done := false; !done && sleep.For(ctx, 100*time.Millisecond); {
 			done = e.call(ctx, read) && (e.inDoubt > maxInDoubt || e.call(ctx, last))
 		}
-		revision := e.worlds[0].Revision()
-		for _, w := range e.watches {
-			for !w.reached(revision) && sleep.For(ctx, 100*time.Millisecond) {
-			}
-		}
 		if ctx.Err() != nil {
-			err = errors.New("the keyspace does not serve its clients, or a watch has not caught up")
+			err = errors.New("the keyspace does not serve its clients")
 			return
 		}
-		for _, w := range e.watches {
-			if !slices.ContainsFunc(e.worlds, func(world etcdWorld) bool { return w.matches(world.Model) }) {
-				e.run.Report(verdict.Violationf(OracleEtcd, "watch", "a watch (JSON: %v) received %v", w.json, w.spans))
-			}
-			e.run.Count("etcd watches checked", 1)
-			e.run.noteEtcdCall(etcdtest.Watch, w.json, true)
-		}
+		err = e.checkWatches(ctx)
 	})
 	return err
+}
+
+// checkWatches keeps the worlds that explain what the watches have received.
+func (e *etcdClients) checkWatches(ctx context.Context) error {
+	known := keyspaceHistory{name: sequentialKeyspace}
+	for _, world := range e.worlds {
+		known.models = append(known.models, world.Model)
+	}
+	for i, w := range e.watches {
+		if err := w.await(ctx, e.worlds[0].Revision()); err != nil {
+			return err
+		}
+		var mismatch error
+		known.models = slices.DeleteFunc(known.models, func(m *etcdmodel.Model) bool {
+			mismatch = w.compare(m)
+			return mismatch != nil
+		})
+		if len(known.models) == 0 {
+			e.run.Report(verdict.Violationf(OracleEtcd, "watch", "%v", mismatch))
+			return nil
+		}
+		e.run.Count("etcd watches checked", 1)
+		e.run.noteEtcdCall(etcdtest.Watch, i > 0, true)
+	}
+	e.run.histories = append(e.run.histories, known)
+	return nil
 }

@@ -2,23 +2,20 @@ package inprocess
 
 import (
 	"cmp"
-	"context"
-	"math/rand/v2"
 	"slices"
-	"sync"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// etcdNoLeader is the error of a call that was not applied.
-const etcdNoLeader = "etcdserver: no leader"
+// These are the errors of a call that was not executed.
+const (
+	etcdNoLeader   = "etcdserver: no leader"
+	etcdOverloaded = "etcdserver: too many requests"
+)
 
 // etcdFailures maps the text of an error to the failure that the model reports.
 var etcdFailures = map[string]etcdpb.Failure{
@@ -120,62 +117,4 @@ func withoutVariables(resp proto.Message) proto.Message {
 		slices.SortFunc(resp.Leases, func(a, b *etcdpb.LeaseStatus) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	return resp
-}
-
-// etcdWatch follows a keyspace through any node, as etcd's Go client does.
-type etcdWatch struct {
-	json   bool
-	random *rand.Rand
-
-	mu sync.Mutex
-	// req starts at the first revision that the watch has not received.
-	req   *etcdpb.WatchCreateRequest
-	spans []etcdSpan
-}
-
-// etcdSpan has the events of a response, which claims that they are all from first to last.
-type etcdSpan struct {
-	first, last int64
-	events      []*etcdpb.Event
-}
-
-func (w *etcdWatch) follow(ctx context.Context, clients []etcdtest.Client) {
-	for sleep.For(ctx, 50*time.Millisecond) {
-		c := plan.Pick(w.random, clients...)
-		c.JSON = w.json
-		// A node that has lost its power never ends the stream.
-		call, cancel := context.WithTimeout(ctx, plan.Between(w.random, 0, 3*time.Second))
-		next, err := c.Open(call, etcdtest.Watch, &etcdpb.WatchRequest{CreateRequest: proto.CloneOf(w.req)})
-		for resp := (&etcdpb.WatchResponse{}); err == nil && !resp.Canceled; w.add(resp) {
-			resp = &etcdpb.WatchResponse{}
-			err = next(resp)
-		}
-		cancel()
-	}
-}
-
-func (w *etcdWatch) add(resp *etcdpb.WatchResponse) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(resp.Events) > 0 {
-		w.spans = append(w.spans, etcdSpan{w.req.StartRevision, resp.Header.Revision, resp.Events})
-		w.req.StartRevision = resp.Header.Revision + 1
-	}
-	w.req.StartRevision = max(w.req.StartRevision, resp.CompactRevision)
-}
-
-func (w *etcdWatch) reached(revision int64) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.req.StartRevision > revision
-}
-
-// matches reports whether the watch has received the events of a model, up to its revision.
-func (w *etcdWatch) matches(m *etcdmodel.Model) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return !slices.ContainsFunc(w.spans, func(s etcdSpan) bool {
-		known := slices.DeleteFunc(slices.Clone(s.events), func(e *etcdpb.Event) bool { return e.Kv.ModRevision > m.Revision() })
-		return !slices.EqualFunc(known, m.Events(w.req, s.first, min(s.last, m.Revision())), func(a, b *etcdpb.Event) bool { return proto.Equal(a, b) })
-	})
 }

@@ -84,8 +84,8 @@ func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) 
 	// An abandoned attempt never ends, so nothing else orders its store before the load below.
 	var last atomic.Pointer[execution]
 	stuck, frozen := bubble.Run(t, func(*testing.T) {
-		r := &Run{Plan: p, Variant: *o.Variant, course: events.NewLog(events.DefaultLimit), calls: map[string]bool{}}
-		e := &execution{Run: r, options: o, restore: restore}
+		r := &Run{Plan: p, Variant: *o.Variant, restore: restore, course: events.NewLog(events.DefaultLimit), calls: map[string]bool{}}
+		e := &execution{Run: r, options: o}
 		if abandoned := last.Swap(e); abandoned != nil {
 			abandoned.removeTempDirs(t)
 		}
@@ -124,10 +124,8 @@ type execution struct {
 	options    Options
 	activities []namedActivity
 	workloads  *clients.Run
-	// restore is the backup to restore at the beginning.
-	restore *clients.Backup
-	virtual time.Duration
-	seen    scenario.Observations
+	virtual    time.Duration
+	seen       scenario.Observations
 	// leftovers has the stacks of the goroutines that remained after the shutdown.
 	leftovers string
 }

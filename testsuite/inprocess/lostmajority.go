@@ -40,6 +40,8 @@ type lostMajority struct {
 	// committed has the highest index in each group that a survivor knew to be committed.
 	committed map[uint64]uint64
 	lease     doomedLease
+	// revision is that of doomedEtcdKey, or 0.
+	revision int64
 
 	// confirmed counts the writes that are known to be applied.
 	confirmed atomic.Int64
@@ -89,6 +91,7 @@ func (l *lostMajority) play(ctx context.Context) (err error) {
 		return err
 	}
 	defer l.client.Close()
+	l.revision = l.writeKeyspace(ctx, survivors[0])
 	l.holdLocks(ctx, survivors[0])
 	l.lose(ctx, survivors)
 	inspections, p := l.decide(survivors)

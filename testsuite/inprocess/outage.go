@@ -11,10 +11,12 @@ import (
 
 // interruptWrites makes a node of the healed cluster deaf to the other nodes, while its clients
 // write. What it sends still arrives, so writes are applied without its knowledge. Its connections
-// then break, or it is left to time out.
+// then break, or it is stopped gracefully, or it is left to time out.
 func (e *execution) interruptWrites(ctx context.Context) error {
 	s, nodes := e.Stream("outage"), dependentNodes(e.Cluster)
-	if s.IntN(2) == 0 || len(nodes) == 0 || e.Plan.Has(plan.HangDisk) {
+	// Half of the runs have the other endings, and a third of the rest has the stop.
+	stops := s.IntN(2) == 0
+	if stops && s.IntN(3) > 0 || len(nodes) == 0 || e.Plan.Has(plan.HangDisk) {
 		return nil
 	}
 	n, breaks := plan.Pick(s, nodes...), s.IntN(2) == 0
@@ -22,19 +24,27 @@ func (e *execution) interruptWrites(ctx context.Context) error {
 		block(e.Run, rejects, func(from, to *Node) bool { return to == n || rejects && from == n })
 	}
 	return e.workloads.Interrupt(ctx, s, clients.Outage{
-		Node: n.Number,
+		Node:     n.Number,
+		Counters: etcdCounters(ctx, e.Run, n),
 		Begin: func() {
 			time.Sleep(plan.Between(s, 0, 20*calmLink.Delay))
 			e.Logf("DEAFENING %v", n)
 			deafen(false)
 			time.Sleep(plan.Between(s, 10*calmLink.Delay, e.Plan.Settings.ElectionTimeout))
-			if breaks {
+			if stops {
+				n.Stop()
+			} else if breaks {
 				deafen(true)
 				time.Sleep(e.Plan.Settings.Heartbeat)
 				unblock(e.Run)
 			}
 		},
-		End: func() { unblock(e.Run) },
+		End: func() {
+			unblock(e.Run)
+			if stops {
+				_ = n.Start() // Start reports an error that no fault explains
+			}
+		},
 	})
 }
 

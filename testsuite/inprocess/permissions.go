@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -24,10 +25,11 @@ const OraclePermissions = "permissions"
 
 const (
 	// guardedKeys begins the keys that visitors write, and the names of their locks. lockRoot
-	// precedes the name in the keys of a lock.
-	guardedKeys, lockRoot = "visited/", "lock/{"
-	// visitorsAtOnce clients each make about callsPerVisitor calls until healing.
-	visitorsAtOnce, callsPerVisitor = 8, 45
+	// precedes the name in the keys of a lock. Grants name the keys of visitedKeyspace with the same
+	// prefix, so each grant applies to all front ends.
+	guardedKeys, lockRoot = "etcd/" + visitedKeyspace + "/", "lock/{"
+	// callsPerVisitor is about how many calls a visitor and its successors make until healing.
+	callsPerVisitor = 45
 )
 
 // guardedZones are the prefixes of those keys. They nest, and one extends another without a slash.
@@ -38,6 +40,8 @@ var guardedZones = []string{guardedKeys + "a/", guardedKeys + "a/x/", guardedKey
 type permissions struct {
 	run   *Run
 	admin *administrator
+	// keyspace has the operator's clients of visitedKeyspace.
+	keyspace etcdEndpoints
 	// removals is set if the plan removes nodes. A removed node denies all users.
 	removals bool
 	// keys numbers the keys, and passwordLogins counts down the logins that may still be tried.
@@ -107,7 +111,12 @@ func newPermissions(r *Run) *Activity {
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, _ *server.Config) {
 		p.locked(func() { p.line.Started(n.Number) })
 	})
-	return &Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart}
+	r.Cluster.serveKeyspace(visitedKeyspace)
+	p.keyspace = r.dialKeyspace(visitedKeyspace)
+	return &Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart, Monitor: func(ctx context.Context) {
+		<-ctx.Done()
+		p.keyspace.close()
+	}}
 }
 
 func (p *permissions) locked(f func()) {
@@ -128,10 +137,10 @@ func (p *permissions) attack(ctx context.Context) {
 	} else {
 		pause *= 4
 	}
-	for i := range visitorsAtOnce {
+	for i, connect := range slices.Concat(frontEnds, frontEnds, []frontEnd{connectEtcd}) {
 		wg.Go(func() {
 			for s := p.run.Stream(fmt.Sprint("visitor/", i)); sleep.For(ctx, pause); {
-				p.visit(ctx, s, frontEnds[i%len(frontEnds)], plan.Pick(s, p.run.Cluster.Nodes...), 5+s.IntN(25), pause)
+				p.visit(ctx, s, connect, plan.Pick(s, p.run.Cluster.Nodes...), 5+s.IntN(25), pause)
 			}
 		})
 	}
@@ -218,9 +227,13 @@ func (p *permissions) finish(ctx context.Context) error {
 		p.visit(ctx, s, plan.Pick(s, frontEnds...), n, 6, 0)
 	}
 	pairs, err := scanAll(ctx, p.run.Operator, guardedKeys)
+	if err != nil {
+		return err
+	}
+	keys, err := p.visitedEtcdKeys(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for key := range pairs {
+	for _, key := range slices.AppendSeq(keys, maps.Keys(pairs)) {
 		if w := p.writes[key]; w != nil && (w.denied || !p.line.Since(w.began, w.node).MayAllow(w.who, w.needs...)) {
 			p.violate("visible", "%v was denied or had to be, but it has written the key %q", w, key)
 		}

@@ -59,6 +59,9 @@ func newRecovered(l *lostMajority, p *recovery.Plan, inspections []recovery.Insp
 			}
 		}
 	})
+	for _, name := range l.run.Cluster.keyspaces {
+		c.serveKeyspace(name)
+	}
 	c.operator = c.NewClient(secure.Operator, "operator")
 	return c
 }
@@ -84,7 +87,7 @@ func (c *recovered) check(ctx context.Context) error {
 	}
 	defer c.client.Close()
 	c.checkUsers(ctx)
-	steps := []func(context.Context) error{c.checkOldClient, c.checkHeldLocks, c.checkKeys, c.checkVersions, c.checkSessions, c.checkLock}
+	steps := []func(context.Context) error{c.checkOldClient, c.checkHeldLocks, c.checkKeys, c.checkVersions, c.checkSessions, c.checkLock, c.checkKeyspace}
 	for _, step := range []func(context.Context) error{c.checkRaises, c.grow} {
 		if c.old.random.IntN(2) == 0 {
 			steps = append(steps, step)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -44,6 +45,12 @@ func newRestoration(r *Run) *Activity {
 			return nil
 		}
 		c := r.NewCluster("restored", p)
+		for _, k := range r.histories {
+			c.serveKeyspace(k.name)
+		}
+		if c.PKI != nil && len(r.histories) > 0 { // for checkSchemes
+			c.Configure = append(c.Configure, func(_ *Node, cfg *server.Config) { cfg.TLSOptional = true })
+		}
 		n, operator := c.Node(1), c.NewClient(secure.Operator, "operator")
 		if err := n.Start(); err != nil {
 			return err
@@ -57,8 +64,14 @@ func newRestoration(r *Run) *Activity {
 		if res != nil {
 			r.adopt(&res.Case)
 		}
+		if err == nil {
+			err = persist(ctx, func(ctx context.Context) error { return checkRestoredKeyspaces(ctx, r, n, operator) })
+		}
 		if err == nil && hasUsers(r) {
 			err = persist(ctx, func(ctx context.Context) error { return restoreUsers(ctx, r, n, operator) })
+		}
+		if err == nil {
+			err = checkCramped(ctx, n, operator)
 		}
 		if err != nil {
 			return fmt.Errorf("the restored cluster: %w\n%s", err, describe(c))

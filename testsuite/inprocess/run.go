@@ -49,6 +49,10 @@ type Run struct {
 	// Operator is a machine without network faults, with an operator's certificate.
 	Operator *Client
 
+	// restore is the backup to restore at the beginning, or nil.
+	restore *clients.Backup
+	// histories has the keyspaces whose clients have finished.
+	histories []keyspaceHistory
 	// backup is one that the clients have taken, or nil. It is set when they are closed.
 	backup  *clients.Backup
 	began   time.Time

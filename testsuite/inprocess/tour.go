@@ -19,7 +19,8 @@ import (
 type tour struct {
 	*permissions
 	node *Node
-	// frontEnds is half of all front ends, since each costs a fifth of the CPU time of a run.
+	// frontEnds has etcd's API and half of the others, each of which costs a fifth of the CPU time
+	// of a run.
 	frontEnds []frontEnd
 	// list has the grants by which the visitors choose their keys.
 	list access.List
@@ -32,6 +33,9 @@ type tour struct {
 // The users of a tour. The tourist has a zone with each set of permissions, and the others have one
 // set for all keys.
 const tourist, reader, writer, tourHost = "tom", "rita", "walt", "una"
+
+// outsider may use a keyspace whose name extends that of visitedKeyspace.
+const outsider = "olga"
 
 var tourGrants = []struct {
 	name   string
@@ -46,6 +50,7 @@ var tourGrants = []struct {
 	{tourist, access.Write, guardedZones[2]},
 	{tourist, access.Write, lockRoot + guardedZones[2]},
 	{tourist, access.ReadWrite, tourist + "/"},
+	{outsider, access.ReadWrite, parentOf(guardedKeys) + "-2/"},
 	{reader, access.Read, ""},
 	{writer, access.Write, ""},
 	{tourHost, access.ReadWrite, ""},
@@ -66,6 +71,7 @@ func (p *permissions) tour(ctx context.Context) error {
 	for _, i := range p.run.Stream("tour/front ends").Perm(len(frontEnds))[:len(frontEnds)/2] {
 		t.frontEnds = append(t.frontEnds, frontEnds[i])
 	}
+	t.frontEnds = append(t.frontEnds, connectEtcd)
 	withToken.Secret = secure.NewToken(ClusterName)
 	if err := t.change(ctx, append(tourChanges(0, true),
 		access.Change{Action: access.AddToken, Role: access.User, Names: []string{tourist}, Secret: withToken.Secret},
@@ -92,6 +98,7 @@ func (p *permissions) tour(ctx context.Context) error {
 	}
 	viewer, connect := access.Principal{Name: access.Name{Role: access.Viewer, Name: "vic"}}, plan.Pick(s, connectGRPC, connectStore)
 	wg.Go(func() { t.tryAll(visiting, viewer, connect, 0) })
+	wg.Go(func() { t.tryAll(visiting, user(outsider), connectEtcd, 0) })
 	wg.Wait()
 	for _, lost := range []access.Permission{access.Read, access.Write} {
 		if err := t.withdrawDuring(ctx, visiting, lost); err != nil {
@@ -263,7 +270,11 @@ func (t *tour) watch(ctx context.Context, v *visitor, key string, follow func(co
 	sleep.For(watching, t.pause())
 	v.awaitWithdrawal(mayRead(key))
 	if watching.Err() == nil {
-		t.put(ctx, key)
+		if v.hostPut == nil {
+			t.put(ctx, key)
+		} else {
+			_ = t.host.call("a put for a watch", func(*guardedCall) error { return v.hostPut(ctx, key) }, mayWrite(key))
+		}
 		sleep.For(watching, t.pause())
 	}
 	stop()

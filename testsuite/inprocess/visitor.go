@@ -47,6 +47,8 @@ type visitor struct {
 	// withdrawal.
 	tour    *tour
 	arrived func()
+	// hostPut writes a key that the visitor can watch. It is nil if Store does that.
+	hostPut func(ctx context.Context, key string) error
 }
 
 // action is one kind of call, with one way to name its keys.
@@ -74,6 +76,7 @@ func waitingActions(actions []action) []action {
 // connection must close when visitor.lasts ends.
 type frontEnd func(*visitor) ([]action, error)
 
+// frontEnds are those that share the store's own keys. connectEtcd is the only other one.
 var frontEnds = []frontEnd{connectGo, connectGRPC, connectRedis, connectStore}
 
 // visit lets a new visitor make some calls.

@@ -20,35 +20,35 @@ func after(t *testing.T, l List, changes ...Change) List {
 
 func TestGrantsAddUpAndLockOutOtherUsers(t *testing.T) {
 	bob := Principal{Name: Name{User, "bob"}}
-	require.True(t, List{}.Allows(bob, Need{ReadWrite, "a"}))
-	l := after(t, List{}, Change{Need: Need{Read, "a"}}, Change{Need: Need{Write, "ab"}})
-	require.True(t, l.Allows(ann, Need{ReadWrite, "abc"}))
-	require.False(t, l.Allows(ann, Need{Write, "a"}))
-	require.False(t, l.Allows(ann, Need{Read, ""}))
+	require.True(t, List{}.Allows(bob, Need{Permission: ReadWrite, Key: "a"}))
+	l := after(t, List{}, Change{Need: Need{Permission: Read, Key: "a"}}, Change{Need: Need{Permission: Write, Key: "ab"}})
+	require.True(t, l.Allows(ann, Need{Permission: ReadWrite, Key: "abc"}))
+	require.False(t, l.Allows(ann, Need{Permission: Write, Key: "a"}))
+	require.False(t, l.Allows(ann, Need{Permission: Read, Key: ""}))
 	require.False(t, l.Allows(bob, Need{}))
 }
 
 func TestOnlyTheTwoNewestTokensAreValid(t *testing.T) {
-	l := after(t, List{}, Change{Need: Need{Read, ""}},
+	l := after(t, List{}, Change{Need: Need{Permission: Read, Key: ""}},
 		Change{Action: AddToken, Secret: "1"}, Change{Action: AddToken, Secret: "2"}, Change{Action: AddToken, Secret: "3"})
 	require.False(t, l.Allows(Principal{ann.Name, "1"}, Need{}))
 	require.True(t, l.Allows(Principal{ann.Name, "2"}, Need{}))
-	l = after(t, l, Change{Action: Revoke}, Change{Need: Need{Read, ""}})
+	l = after(t, l, Change{Action: Revoke}, Change{Need: Need{Permission: Read, Key: ""}})
 	require.False(t, l.Allows(Principal{ann.Name, "3"}, Need{}))
 	require.True(t, l.Allows(ann, Need{}))
 }
 
 // PERM-1, PERM-2
 func TestAChangeIsCertainOnlyOnNodesThatReportedIt(t *testing.T) {
-	line, write := NewTimeline(2), Need{Write, "a"}
-	line.Request(after(t, List{}, Change{Need: Need{Read, "a"}}))
+	line, write := NewTimeline(2), Need{Permission: Write, Key: "a"}
+	line.Request(after(t, List{}, Change{Need: Need{Permission: Read, Key: "a"}}))
 	require.False(t, line.Reported(1, 9), "the version of the list is not known yet")
 	line.Confirm(9)
 	require.True(t, line.Reported(1, 9))
 	require.False(t, line.Reported(2, 8))
 	mark := line.Mark()
 	require.False(t, line.Since(mark, 1).MayAllow(ann, write))
-	require.False(t, line.Since(mark, 1).MayDeny(ann, Need{Read, "a"}))
+	require.False(t, line.Since(mark, 1).MayDeny(ann, Need{Permission: Read, Key: "a"}))
 	for _, node := range []int{2, AnyNode} {
 		require.True(t, line.Since(mark, node).MayAllow(ann, write))
 		require.True(t, line.Since(mark, node).MayDeny(ann, write))

@@ -48,6 +48,8 @@ type Need struct {
 	Permission Permission
 	// Key is a key or a prefix.
 	Key string
+	// Any means that one of the permissions, for any key with the prefix, is enough.
+	Any bool
 }
 
 // Name identifies a client.
@@ -155,6 +157,12 @@ func (l List) Allows(who Principal, n Need) bool {
 		if e.On(prefix) == ReadWrite {
 			has |= Leases
 		}
+		if n.Any && strings.HasPrefix(prefix, n.Key) {
+			has |= e.Grants[prefix]
+		}
+	}
+	if n.Any {
+		return n.Permission&has != 0
 	}
 	return len(e.Grants) > 0 && n.Permission&^has == 0
 }

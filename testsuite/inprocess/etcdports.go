@@ -1,0 +1,123 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/server"
+)
+
+// The keyspaces of a run. One name extends another, and those two keyspaces have the same keys, so
+// that a node which confuses them gives wrong responses.
+const (
+	sequentialKeyspace = "chaos"
+	crowdedKeyspace    = "chaos-2"
+	visitedKeyspace    = "visited"
+)
+
+// keyspacePorts leaves a gap for the keyspace of the load trials.
+var keyspacePorts = map[string]uint16{sequentialKeyspace: etcdPort, crowdedKeyspace: etcdPort + 2, visitedKeyspace: etcdPort + 3}
+
+// progressInterval lets a watch without events learn soon that it has caught up.
+const progressInterval = 200 * time.Millisecond
+
+func (n *Node) keyspaceAddress(name string) string {
+	return netip.AddrPortFrom(n.ip, keyspacePorts[name]).String()
+}
+
+// etcdAddress returns the address of the cluster's first keyspace. If there is none, nothing
+// listens at it.
+func (n *Node) etcdAddress() string {
+	if names := n.cluster.keyspaces; len(names) > 0 {
+		return n.keyspaceAddress(names[0])
+	}
+	return n.keyspaceAddress(sequentialKeyspace)
+}
+
+// serveKeyspace lets all nodes serve a keyspace. Call it before they start.
+func (c *Cluster) serveKeyspace(name string) {
+	c.keyspaces = append(c.keyspaces, name)
+	c.Configure = append(c.Configure, func(n *Node, cfg *server.Config) {
+		cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: name, Address: n.keyspaceAddress(name)})
+		cfg.EtcdProgressInterval = progressInterval
+	})
+}
+
+// dialEtcd returns a client of a port, which connects with its first call.
+func dialEtcd(address string, open dial.Func) etcdtest.Client {
+	c, err := etcdtest.Dial(address, open)
+	if err != nil {
+		panic(fmt.Sprintf("inprocess: %v", err))
+	}
+	return c
+}
+
+// etcdEndpoints has the operator's client of one keyspace for each node.
+type etcdEndpoints []etcdtest.Client
+
+func (r *Run) dialKeyspace(name string) (all etcdEndpoints) {
+	for _, n := range r.Cluster.Nodes {
+		all = append(all, dialEtcd(n.keyspaceAddress(name), r.Operator.Dial))
+	}
+	return all
+}
+
+func (e etcdEndpoints) close() {
+	for _, c := range e {
+		c.Close()
+	}
+}
+
+// etcdPatience is enough for any call to a healed cluster. A node that was removed, or whose disk
+// hangs, may never respond.
+const etcdPatience = 3 * time.Second
+
+// insist makes a call through one node after the other, until it succeeds or ctx ends.
+func (e etcdEndpoints) insist(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
+	attempts := 0
+	return persist(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, etcdPatience)
+		defer cancel()
+		attempts++
+		return e[attempts%len(e)].Call(ctx, m, req, resp)
+	})
+}
+
+func allEtcdKeys() *etcdpb.RangeRequest {
+	return &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
+}
+
+func allEtcdChanges(from int64) *etcdpb.WatchCreateRequest {
+	return &etcdpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from}
+}
+
+// etcdOutcome returns what the error of a write says about its effect.
+func etcdOutcome(err error) history.Outcome {
+	text := status.Convert(err).Message()
+	_, rejected := etcdFailures[text]
+	switch {
+	case err == nil:
+		return history.OK
+	case rejected, text == etcdNoLeader, text == etcdOverloaded:
+		return history.Failed
+	}
+	return history.Unknown
+}
+
+func isCompacted(err error) bool {
+	return etcdFailures[status.Convert(err).Message()] == etcdpb.Failure_COMPACTED
+}
+
+func equalMessages[M proto.Message](a, b []M) bool {
+	return slices.EqualFunc(a, b, func(x, y M) bool { return proto.Equal(x, y) })
+}
