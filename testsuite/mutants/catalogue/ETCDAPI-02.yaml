@@ -1,0 +1,13 @@
+# A list that names no revision fails whenever it is slower than the next compaction.
+id: ETCDAPI-02
+title: a range does not start again when a compaction overtakes its pages
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [etcd/range]
+plan: ETCDAPI-01
+edits:
+  - package: kv/etcd
+    func: call.readRange
+    old: '&& cursor.Restart()'
+    new: '&& req.Revision < 0 && cursor.Restart()'

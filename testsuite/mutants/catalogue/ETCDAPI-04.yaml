@@ -1,0 +1,12 @@
+# A user can attach a key to another user's lease, which that user then cannot renew.
+id: ETCDAPI-04
+title: the leases in the failure branch of a transaction are not authorized
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [permissions]
+edits:
+  - package: kv/etcd
+    func: leasesOf
+    old: ', op.RequestTxn.GetFailure()'
+    new: ''

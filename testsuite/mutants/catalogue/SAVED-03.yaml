@@ -1,0 +1,13 @@
+# Restored leases get the least TTL, so their keys vanish after two seconds.
+id: SAVED-03
+title: a backup omits the TTLs of the leases of keyspaces
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [restore]
+plan: ETCDAPI-01
+edits:
+  - package: kv/keyspace
+    func: exportedRecord
+    old: ', TTL: l.ttl'
+    new: ''
