@@ -9,5 +9,5 @@ oracles: [ledger, linearizability, redis, outcomes/interrupted]
 edits:
   - package: kv/redis
     func: schedule.runAsBatch
-    old: 'if err == nil && res.ConditionFailed || isInvalid(err) {'
+    old: 'if err == nil && res.ConditionFailed || isInvalid(err) || errors.Is(err, client.ErrNoSpace) {'
     new: 'if err != nil || res.ConditionFailed {'
