@@ -70,13 +70,6 @@ type Sizer interface {
 	Size(lo, hi []byte) (uint64, error)
 }
 
-// Reclaimer is implemented by engines that can be asked to free disk space.
-type Reclaimer interface {
-	// Reclaim notifies the engine that [lo, hi) was permanently deleted. It returns immediately,
-	// and most of the space is freed within half a minute.
-	Reclaim(lo, hi []byte)
-}
-
 // RowCache caches, in front of an Engine, the rows that state machines have read or written.
 type RowCache interface {
 	// View returns an empty view, for the state of one machine.
