@@ -5,7 +5,7 @@ title: Store marks a write whose outcome is unknown as not applied
 origin: own
 source: no system in particular
 testbed: in-process
-oracles: [ledger, linearizability, counters, serializability, store]
+oracles: [ledger, linearizability, counters, serializability, store, etcd/history]
 edits:
   - package: kv/service
     func: Service.Execute
