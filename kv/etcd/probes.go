@@ -29,7 +29,7 @@ func (sp *space) probe(ctx context.Context, heedAlarms bool) error {
 		return err
 	case r.Summaries[0].Loading:
 		return failureError(etcdpb.Failure_LOADING)
-	case heedAlarms && len(c.alarms(r.Summaries[0])) > 0:
+	case heedAlarms && len(c.alarms(ctx, r.Summaries[0])) > 0:
 		return status.Error(codes.Unavailable, "ALARM NOSPACE")
 	}
 	return nil

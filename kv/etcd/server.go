@@ -85,7 +85,7 @@ type Config struct {
 	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
 	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be
 	// nil.
-	NoSpace func(bytes int64) bool
+	NoSpace func(ctx context.Context, name []byte, bytes int64) bool
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.

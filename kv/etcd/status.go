@@ -120,7 +120,7 @@ func (c *call) status(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.StatusRespo
 	} else if c.cfg.IsMember == nil {
 		resp.Leader = c.cfg.Node
 	}
-	for _, a := range c.alarms(summary) {
+	for _, a := range c.alarms(ctx, summary) {
 		resp.Errors = append(resp.Errors, fmt.Sprintf("memberID:%d alarm:%s", a.MemberID, a.Alarm))
 	}
 	return resp, nil
@@ -133,8 +133,8 @@ func (c *call) acknowledge(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.Header
 }
 
 // alarms returns NOSPACE while the keyspace cannot grow.
-func (sp *space) alarms(summary *etcdpb.Summary) []*etcdpb.AlarmMember {
-	disksFull := sp.cfg.NoSpace != nil && sp.cfg.NoSpace(summary.Bytes)
+func (sp *space) alarms(ctx context.Context, summary *etcdpb.Summary) []*etcdpb.AlarmMember {
+	disksFull := sp.cfg.NoSpace != nil && sp.cfg.NoSpace(ctx, sp.name, summary.Bytes)
 	if !summary.Full && !disksFull {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (c *call) alarm(ctx context.Context, req *etcdpb.AlarmRequest) (*etcdpb.Ala
 	}
 	resp := &etcdpb.AlarmResponse{Header: c.header(r.Revision)}
 	if req.Action == etcdpb.AlarmRequest_GET {
-		resp.Alarms = c.alarms(r.Summaries[0])
+		resp.Alarms = c.alarms(ctx, r.Summaries[0])
 	}
 	return resp, nil
 }

@@ -98,7 +98,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 	}
 	n.disk = DiskSpace{
 		id: cfg.ID, host: host, run: run, space: &monitor.Space, flush: &n.flush, members: dir.Members,
-		touchAll: n.health.touchAll, minDeletion: uint64(cfg.CompactBytes / 4),
+		blockerOf: n.front.SpaceBlocker, touchAll: n.health.touchAll, minDeletion: uint64(cfg.CompactBytes / 4),
 	}
 
 	n.components = n.listComponents()

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 const (
@@ -39,6 +40,8 @@ type DiskSpace struct {
 	space   *health.Space
 	flush   *sharedFlush
 	members func() []*kvpb.Member
+	// blockerOf is Front.SpaceBlocker.
+	blockerOf func(raft.GroupID, health.Growth) env.NodeID
 	// touchAll gives every replica a turn.
 	touchAll func()
 	// minDeletion is how much the engine must shrink for the log to follow.
@@ -121,18 +124,15 @@ func (d *DiskSpace) receive(now env.Instant, from env.NodeID, payload []byte) bo
 // Short reports whether this node is short of space.
 func (d *DiskSpace) Short() bool { return d.space.Own() != health.NoShortage }
 
-// KeyspaceLimit returns the size above which a keyspace with replicas on all nodes cannot grow. It
-// is negative if none can, and limited is false if all can.
-func (d *DiskSpace) KeyspaceLimit() (bytes int64, limited bool) {
-	if !d.space.AnyShort() {
-		return 0, false
+// AnyShort reports whether any node is known to be short of space.
+func (d *DiskSpace) AnyShort() bool { return d.space.AnyShort() }
+
+// StopsKeyspace reports whether a keyspace of a partition cannot grow, given the size of its keys
+// and values.
+func (d *DiskSpace) StopsKeyspace(g raft.GroupID, bytes int64) bool {
+	growth := health.SmallGrowth
+	if bytes > d.space.SmallKeyspace() {
+		growth = health.BulkGrowth
 	}
-	var nodes []env.NodeID
-	for _, m := range d.members() {
-		nodes = append(nodes, env.NodeID(m.Node))
-	}
-	if d.space.Blocker(health.SmallGrowth, nodes) != 0 {
-		return -1, true
-	}
-	return d.space.SmallKeyspace(), true
+	return d.blockerOf(g, growth) != 0
 }

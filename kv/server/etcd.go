@@ -81,7 +81,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
-		ReadLocal: s.readLocalKeyspace, NoSpace: s.space.refuses, Limits: s.cfg.Tuning.Etcd,
+		ReadLocal: s.readLocalKeyspace, NoSpace: s.keyspaceLacksSpace, Limits: s.cfg.Tuning.Etcd,
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
 		Secure:   s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
@@ -112,15 +112,18 @@ func (s *Server) closeEtcdListeners() {
 	}
 }
 
+// groupOfKeyspace returns the partition of a keyspace. It must be called on the loop.
+func (s *Server) groupOfKeyspace(name []byte) raft.GroupID {
+	if t := s.node.Table(); t != nil && t.Cluster.Partitions > 0 {
+		return raft.GroupID(t.Cluster.Partition(name))
+	}
+	return node.TheGroup
+}
+
 // readLocalKeyspace is etcd.Config.ReadLocal.
 func (s *Server) readLocalKeyspace(ctx context.Context, name []byte, query *etcdpb.Query) (_ *etcdpb.Reply, err error) {
-	partition := node.TheGroup
-	err = s.loop.Call(ctx, func() {
-		if t := s.node.Table(); t != nil && t.Cluster.Partitions > 0 {
-			partition = raft.GroupID(t.Cluster.Partition(name))
-		}
-	})
-	if err != nil {
+	var partition raft.GroupID
+	if err := s.loop.Call(ctx, func() { partition = s.groupOfKeyspace(name) }); err != nil {
 		return nil, err
 	}
 	snapshot, err := s.engine.Snapshot()

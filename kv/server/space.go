@@ -34,10 +34,9 @@ type spaceWatch struct {
 	measurable bool
 	// reserve is the disk reserve in bytes, or 0 if there is none.
 	reserve uint64
-	// keyspaceLimit and refusing are the results of node.DiskSpace.KeyspaceLimit.
-	keyspaceLimit atomic.Int64
-	refusing      atomic.Bool
-	cancel        context.CancelFunc
+	// anyShort is the last result of node.DiskSpace.AnyShort.
+	anyShort atomic.Bool
+	cancel   context.CancelFunc
 	// ballastDone is set once the ballast is complete, or has turned out to be impossible.
 	ballastDone bool
 }
@@ -110,9 +109,7 @@ func (s *Server) watchSpace() {
 		disk := s.node.DiskSpace()
 		disk.Measured(m)
 		engine.SetShort(disk.Short())
-		limit, limited := disk.KeyspaceLimit()
-		s.space.keyspaceLimit.Store(limit)
-		s.space.refusing.Store(limited)
+		s.space.anyShort.Store(disk.AnyShort())
 	}
 	if m, err := measure(); err == nil {
 		s.loop.Post(func() { report(m) })
@@ -149,9 +146,14 @@ func (s *Server) growBallast(free uint64) {
 	w.ballastDone = complete || err != nil
 }
 
-// refuses reports whether a keyspace whose current keys and values have this size cannot grow.
-func (w *spaceWatch) refuses(keyspaceBytes int64) bool {
-	return w.refusing.Load() && keyspaceBytes > w.keyspaceLimit.Load()
+// keyspaceLacksSpace is etcd.Config.NoSpace.
+func (s *Server) keyspaceLacksSpace(ctx context.Context, name []byte, bytes int64) bool {
+	if !s.space.anyShort.Load() {
+		return false
+	}
+	var stopped bool
+	err := s.loop.Call(ctx, func() { stopped = s.node.DiskSpace().StopsKeyspace(s.groupOfKeyspace(name), bytes) })
+	return err == nil && stopped
 }
 
 func (w *spaceWatch) stop() {

@@ -363,3 +363,32 @@ func TestOverwritesOfOneKeyLeaveTheMarginToOthers(t *testing.T) {
 		require.True(t, d.anyFull())
 	})
 }
+
+// Goal: a keyspace has the alarm exactly while it cannot grow. Method: each of four nodes is short
+// of space in turn, and one of them has no replica.
+func TestTheAlarmFollowsTheDisksOfTheReplicas(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		d := onSmallDisks(t, 1, 4, smallDisk, smallDisk, smallDisk, smallDisk)
+		hasAlarm := func(c etcdtest.Client) bool {
+			resp := &etcdpb.AlarmResponse{}
+			require.NoError(t, c.Call(t.Context(), etcdtest.Alarm, &etcdpb.AlarmRequest{}, resp))
+			return len(resp.Alarms) > 0
+		}
+		require.True(t, d.write("etcd", 1<<20))
+		time.Sleep(3 * time.Second) // The ballast and the files of the engine reach their sizes.
+		alarms := 0
+		for _, id := range sortedIDs(d.members) {
+			d.disks[id].SetCapacity(d.disks[id].Used() + smallDisk/8)
+			d.withinAMinute("the disk is full", d.anyFull)
+			refused := !d.write("etcd", 1)
+			require.Equal(t, refused, hasAlarm(d.big))
+			require.False(t, hasAlarm(d.small))
+			if refused {
+				alarms++
+			}
+			d.disks[id].SetCapacity(smallDisk)
+			d.withinAMinute("the disk has room", func() bool { return !d.anyFull() })
+		}
+		require.Equal(t, 3, alarms)
+	})
+}

@@ -82,12 +82,12 @@ func (q *request) checkSpace(parts []txn.Part, proceed func()) {
 // atRisk reports whether the write adds data to a partition that is short of space.
 func (c *spaceCheck) atRisk() bool {
 	if c.keyspace != nil {
-		return c.blockerOf(c.replica.Group(), health.BulkGrowth) != 0 && keyspace.NeedsSpace(c.keyspace.Request)
+		return c.SpaceBlocker(c.replica.Group(), health.BulkGrowth) != 0 && keyspace.NeedsSpace(c.keyspace.Request)
 	}
 	for _, p := range c.parts {
 		growth, _ := growthOf(p.Ops)
 		mayGrow := growth != health.NoGrowth || slices.ContainsFunc(p.Ops, isExpire)
-		if mayGrow && c.blockerOf(p.Group, health.BulkGrowth) != 0 {
+		if mayGrow && c.SpaceBlocker(p.Group, health.BulkGrowth) != 0 {
 			return true
 		}
 	}
@@ -136,7 +136,7 @@ func (c *spaceCheck) ReadDropped(why replica.Drop) { c.dropped(why) }
 // blocker returns the node that has no room for the write, or 0.
 func (c *spaceCheck) blocker() env.NodeID {
 	if c.keyspace != nil {
-		return c.blockerOf(c.replica.Group(), c.keyspaceGrowth())
+		return c.SpaceBlocker(c.replica.Group(), c.keyspaceGrowth())
 	}
 	for _, p := range c.parts {
 		growth, rationed := growthOf(p.Ops)
@@ -145,23 +145,24 @@ func (c *spaceCheck) blocker() env.NodeID {
 		} else if rationed > 0 {
 			growth = c.rations.take(c.Host.Now(), "", rationed)
 		}
-		if node := c.blockerOf(p.Group, growth); node != 0 {
+		if node := c.SpaceBlocker(p.Group, growth); node != 0 {
 			return node
 		}
 	}
 	return 0
 }
 
-func (c *spaceCheck) blockerOf(g raft.GroupID, growth health.Growth) env.NodeID {
+// SpaceBlocker returns the node that keeps a group from growing in this way, or 0.
+func (b *backend) SpaceBlocker(g raft.GroupID, growth health.Growth) env.NodeID {
 	var voters []env.NodeID
-	if r := c.Replicas.Replica(g); r != nil {
+	if r := b.Replicas.Replica(g); r != nil {
 		voters = r.Membership().VoterNodes()
-	} else if t := c.Directory.Table(); t != nil && t.Partition(uint64(g)) != nil {
+	} else if t := b.Directory.Table(); t != nil && t.Partition(uint64(g)) != nil {
 		for _, id := range t.Partition(uint64(g)).Replicas {
 			voters = append(voters, env.NodeID(id))
 		}
 	}
-	return c.Space.Blocker(growth, voters)
+	return b.Space.Blocker(growth, voters)
 }
 
 // keyspaceGrowth classifies a command that adds data to a keyspace.
