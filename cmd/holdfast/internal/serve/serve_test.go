@@ -213,7 +213,7 @@ func TestRedisClientsAreServedOpenlyOnlyOnPurpose(t *testing.T) {
 	o = options{redis: "0.0.0.0:6379", tlsDir: "d"}
 	require.NoError(t, o.checkRedis())
 	o.tlsOptional = true
-	require.Equal(t, exit.Usage, exit.Code(o.checkRedis()))
+	require.NoError(t, o.checkRedis(), "existing clients must keep their access while a cluster is made secure")
 	o.redis = "6379"
 	require.Equal(t, exit.Usage, exit.Code(o.checkRedis()))
 }
