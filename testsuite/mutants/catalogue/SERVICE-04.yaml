@@ -5,7 +5,7 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [leaks]
-plan: ETCDAPI-01
+plan: PORT-03
 edits:
   - package: kv/service
     func: Stream.Close

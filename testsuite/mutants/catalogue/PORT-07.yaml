@@ -1,5 +1,5 @@
 # Only idle watches survive an outage. Some clients do not reconnect, and silently miss writes.
-id: ETCDAPI-05
+id: PORT-07
 title: a watch that is created or catches up during an outage ends its stream
 origin: own
 source: no system in particular

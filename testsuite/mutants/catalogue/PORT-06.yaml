@@ -1,5 +1,5 @@
 # A user can attach a key to another user's lease, which that user then cannot renew.
-id: ETCDAPI-04
+id: PORT-06
 title: the leases in the failure branch of a transaction are not authorized
 origin: own
 source: no system in particular

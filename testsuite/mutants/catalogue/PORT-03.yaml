@@ -1,5 +1,5 @@
 # A client that counts its responses waits forever, or takes one for another lease.
-id: ETCDAPI-01
+id: PORT-03
 title: renewals of one lease that share a command get one response
 origin: own
 source: no system in particular

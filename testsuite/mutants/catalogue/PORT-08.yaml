@@ -1,11 +1,11 @@
 # Kubernetes requires a leader, and cannot watch through that node until it restarts.
-id: ETCDAPI-06
+id: PORT-08
 title: after one outage a node ends every watch that requires a leader
 origin: own
 source: no system in particular
 testbed: in-process
 oracles: [cut-off]
-plan: ETCDAPI-05
+plan: PORT-07
 edits:
   - package: kv/etcd
     func: space.follow

@@ -1,11 +1,11 @@
 # A list that names no revision fails whenever it is slower than the next compaction.
-id: ETCDAPI-02
+id: PORT-04
 title: a range does not start again when a compaction overtakes its pages
 origin: own
 source: no system in particular
 testbed: in-process
 oracles: [etcd/range]
-plan: ETCDAPI-01
+plan: PORT-03
 edits:
   - package: kv/etcd
     func: call.readRange

@@ -1,5 +1,5 @@
 # In the end the node rejects all reads of the keyspace.
-id: ETCDAPI-03
+id: PORT-05
 title: a range that fails between its pages keeps their memory
 origin: own
 source: no system in particular
