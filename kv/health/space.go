@@ -49,6 +49,9 @@ const (
 // Space knows which nodes are short of disk space, and decides what may still be written. The zero
 // value knows of no shortage.
 type Space struct {
+	// Exhausted is set while that is the shortage of this node. Each turn of a replica reads it.
+	Exhausted bool
+
 	self          env.NodeID
 	free, reserve uint64
 	// confirmed is when a measurement last agreed with the shortage of this node.
@@ -80,6 +83,7 @@ func (s *Space) Measured(now env.Instant, self env.NodeID, free, reserve uint64)
 		measured = before
 	}
 	s.set(self, measured, env.Never)
+	s.Exhausted = measured == Exhausted
 	if measured == before && (measured == NoShortage || now < s.announceAt) {
 		return false
 	}
@@ -155,7 +159,7 @@ func (s *Space) Blocker(growth Growth, voters []env.NodeID) (worst env.NodeID) {
 
 // Withdraws reports whether this node leaves a group to its other voters (HEALTH-6).
 func (s *Space) Withdraws(voters []env.NodeID) bool {
-	return s.Own() == Exhausted && s.majorityHasMargin(voters)
+	return s.Exhausted && s.majorityHasMargin(voters)
 }
 
 func (s *Space) majorityHasMargin(voters []env.NodeID) bool {

@@ -55,8 +55,7 @@ func (f *sharedFlush) note(g *group) {
 
 // start begins a flush if enough has been applied since the last one, or if trim is set.
 func (f *sharedFlush) start() {
-	due := f.threshold > 0 && f.unflushed >= f.threshold
-	if f.running || !due && !f.trim {
+	if f.running || !f.trim && (f.threshold == 0 || f.unflushed < f.threshold) {
 		return
 	}
 	f.running, f.unflushed = true, 0

@@ -2,7 +2,6 @@ package node
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -21,7 +20,7 @@ func (n *Node) receiveRaft(now env.Instant, from env.NodeID, payload []byte) boo
 		n.control.Rejoiner.CorrectStore(now, from, &m)
 		return false
 	}
-	if len(m.Entries) > 0 && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
+	if n.disk.space.Exhausted && len(m.Entries) > 0 && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
 		return true // The leader sends the entries again, as if they were lost (HEALTH-6).
 	}
 	if r.Raft().Quiescent() {
@@ -63,7 +62,7 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 	if env.NodeID(m.Chunk.From.Node()) != from {
 		return false
 	}
-	if n.disk.space.Own() == health.Exhausted {
+	if n.disk.space.Exhausted {
 		return true // The sender tries again later (HEALTH-6).
 	}
 	r := n.life.recipient(from, m.Chunk.Group, m.Chunk.To, m.Chunk.Join)

@@ -70,10 +70,10 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 		return
 	}
 	now := d.host.Now()
-	wasExhausted := d.space.Own() == health.Exhausted
+	wasExhausted := d.space.Exhausted
 	if d.space.Measured(now, d.id, m.Free, m.Reserve) {
 		d.announce()
-		if wasExhausted || d.space.Own() == health.Exhausted {
+		if wasExhausted || d.space.Exhausted {
 			d.touchAll() // Idle replicas must withdraw and return too.
 		}
 	}

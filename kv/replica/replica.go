@@ -286,7 +286,7 @@ func (r *Replica) Turn(now env.Instant) {
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
-	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.Withdrawn())
+	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.health.Space.Exhausted && r.membership.Withdrawn())
 	r.raft.SetWriteLatency(r.health.WriteLatency(now))
 }
 

@@ -1,9 +1,6 @@
 package replica
 
-import (
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/health"
-)
+import "github.com/holdfastdb/holdfast/kv/env"
 
 // VoterNodes returns the nodes of the group's voters.
 func (ms *Membership) VoterNodes() (nodes []env.NodeID) {
@@ -16,6 +13,5 @@ func (ms *Membership) VoterNodes() (nodes []env.NodeID) {
 // Withdrawn reports whether the replica neither leads nor takes entries, because its disk has no
 // room for them (HEALTH-6).
 func (ms *Membership) Withdrawn() bool {
-	space := &ms.health.Space
-	return space.Own() == health.Exhausted && space.Withdraws(ms.VoterNodes())
+	return ms.health.Space.Withdraws(ms.VoterNodes())
 }
