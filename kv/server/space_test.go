@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -246,7 +247,11 @@ func (d *smallDisks) restartWithoutSpace(id env.NodeID) {
 // HEALTH-5, STO-7, STO-8.
 func TestFullDisksOnlyStopGrowth(t *testing.T) {
 	testsize.Require(t, testsize.Full)
-	for seed := range uint64(testsize.Pick(0, 2, 24)) {
+	seeds := testsize.Pick[uint64](0, 2, 24)
+	if race.Enabled { // A seed then takes more than a minute.
+		seeds /= 2
+	}
+	for seed := range seeds {
 		runInVirtualTime(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			sizes := []int64{smallDisk, smallDisk, smallDisk}

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
@@ -127,17 +125,13 @@ func (p *Pebble) noteDelete(key []byte) {
 
 // noteRange records that up to limit bytes of the tables in [lo, hi) are garbage.
 func (p *Pebble) noteRange(lo, hi []byte, limit uint64) {
-	size, err := p.Size(lo, hi)
+	tables, size, err := p.tablesIn(lo, hi)
 	if err != nil || size == 0 {
 		return
 	}
 	garbage := min(size, limit)
-	if garbage < p.minGarbage() { // This is not worth a look at all tables.
+	if garbage < p.minGarbage() { // This is not worth a sample for each table.
 		p.noteGarbage(lo, garbage)
-		return
-	}
-	tables, err := p.tables(pebble.WithKeyRangeFilter(lo, hi), pebble.WithApproximateSpanBytes())
-	if err != nil {
 		return
 	}
 	share := float64(garbage) / float64(size)

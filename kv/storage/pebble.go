@@ -325,14 +325,27 @@ func (p *Pebble) Flush() error {
 
 // Size implements env.Sizer.
 func (p *Pebble) Size(lo, hi []byte) (uint64, error) {
+	_, size, err := p.tablesIn(lo, hi)
+	return size, err
+}
+
+// tablesIn returns the tables that overlap [lo, hi), and how many of their bytes are in that range.
+// Pebble's EstimateDiskUsage is quicker, but its cache has a data race with compactions (v2.1.7).
+func (p *Pebble) tablesIn(lo, hi []byte) (tables []pebble.SSTableInfo, size uint64, err error) {
 	if err := p.failure(); err != nil {
-		return 0, err
+		return nil, 0, err
 	}
-	n, err := p.db.EstimateDiskUsage(lo, hi)
+	if lo == nil {
+		lo = []byte{} // Pebble takes nil for a missing filter.
+	}
+	tables, err = p.tables(pebble.WithKeyRangeFilter(lo, hi), pebble.WithApproximateSpanBytes())
 	if err != nil {
-		return 0, fmt.Errorf("storage: size of [%x, %x): %w", lo, hi, readError(err))
+		return nil, 0, fmt.Errorf("storage: size of [%x, %x): %w", lo, hi, readError(err))
 	}
-	return n, nil
+	for i := range tables {
+		size += tables[i].ApproximateSpanBytes
+	}
+	return tables, size, nil
 }
 
 // WriteStalls returns how often Pebble has stopped all writes, because flushes or compactions were
