@@ -249,7 +249,7 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	seeds := testsize.Pick[uint64](0, 2, 24)
 	if race.Enabled { // A seed then takes more than a minute.
-		seeds /= 2
+		seeds = testsize.Pick[uint64](0, 0, 2)
 	}
 	for seed := range seeds {
 		runInVirtualTime(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
