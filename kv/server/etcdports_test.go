@@ -190,6 +190,10 @@ func TestKeyspaceCannotTakeAllConnections(t *testing.T) {
 			return watches
 		}
 		first := leak("a")
+		for range all { // Connections that make no call take the remaining slots.
+			silent := must(c.env.dial(t.Context(), c.servers[1].EtcdAddr("a")))
+			defer silent.Close()
+		}
 		second := leak("b")
 		require.Greater(t, first, all/2, "a keyspace can borrow")
 		require.Greater(t, second, all/8)
