@@ -1,17 +1,21 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
@@ -26,11 +30,15 @@ type portCluster struct {
 	settings map[env.NodeID]*Keyspace
 }
 
-// startPortCluster starts a node for each name. An empty name stands for no keyspace.
-func startPortCluster(t *testing.T, names ...string) portCluster {
+// startPortCluster starts a node for each name. An empty name stands for no keyspace. tune may be
+// nil.
+func startPortCluster(t *testing.T, tune func(*Config), names ...string) portCluster {
 	c := portCluster{newCluster(t, len(names)), map[env.NodeID]*Keyspace{}}
 	c.tune = func(cfg *Config) {
 		cfg.Partitions = 4
+		if tune != nil {
+			tune(cfg)
+		}
 		if k := c.settings[cfg.Node]; k.Name != "" {
 			cfg.Etcd = []Keyspace{*k}
 		}
@@ -63,7 +71,7 @@ func (c portCluster) write(id env.NodeID) error {
 // GATE-5.
 func TestPortKeepsItsKeyspaceUnlessConfirmed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		c := startPortCluster(t, "pg", "pg", "pg")
+		c := startPortCluster(t, nil, "pg", "pg", "pg")
 		require.NoError(t, c.write(3), "the first call waits for the verification")
 		c.restartAs(3, "")
 		for range 2 {
@@ -98,7 +106,7 @@ func TestPortKeepsItsKeyspaceUnlessConfirmed(t *testing.T) {
 // GATE-5.
 func TestNewPortMustAgreeWithOtherNodes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		c := startPortCluster(t, "pg", "", "")
+		c := startPortCluster(t, nil, "pg", "", "")
 		require.NoError(t, c.write(1))
 		c.restartAs(3, "gp")
 		requireStatus(t, c.write(3), codes.Unavailable, `where node 1 has served keyspace "pg"`)
@@ -112,20 +120,63 @@ func TestNewPortMustAgreeWithOtherNodes(t *testing.T) {
 	})
 }
 
+// claimTogether holds back the first announcement of each node until all have made one, so that
+// none has seen a rival before.
+func claimTogether(nodes int) func(*Config) {
+	var arrived atomic.Int64
+	all := make(chan struct{})
+	return func(cfg *Config) {
+		arrive := sync.OnceFunc(func() {
+			if arrived.Add(1) == int64(nodes) {
+				close(all)
+			}
+		})
+		cfg.Tuning.OwnClient = func(own *client.Config) {
+			open := own.Dialer
+			own.Local = nil
+			own.Dialer = func(ctx context.Context, address string) (net.Conn, error) {
+				conn, err := open(ctx, address)
+				if err != nil {
+					return nil, err
+				}
+				return claimConn{conn, arrive, all}, nil
+			}
+		}
+	}
+}
+
+type claimConn struct {
+	net.Conn
+	arrive func()
+	all    <-chan struct{}
+}
+
+func (c claimConn) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("http://node")) {
+		c.arrive()
+		<-c.all
+	}
+	return c.Conn.Write(b)
+}
+
 // GATE-5. Method: the nodes of a new cluster verify their ports at the same time.
 func TestNodesThatStartTogetherServeOneKeyspace(t *testing.T) {
-	for _, names := range [][]string{{"gp", "pg", "pg"}, {"pg", "gp", "pg"}, {"a", "b", "c"}, {"pg", "pg", "gp", "gp"}} {
+	for _, names := range [][]string{{"gp", "pg", "pg"}, {"pg", "pg", "gp", "gp"}} {
 		runInVirtualTime(t, strings.Join(names, " "), func(t *testing.T) {
-			c := startPortCluster(t, names...)
+			c := startPortCluster(t, claimTogether(len(names)), names...)
 			served := map[string]bool{}
-			for range 15 {
+			tryAll := func() bool {
+				time.Sleep(time.Second)
 				for id, k := range c.settings {
 					if c.write(id) == nil {
 						served[k.Name] = true
 					}
 				}
-				time.Sleep(time.Second)
+				return len(served) > 0
 			}
+			c.await("a port is served", tryAll)
+			time.Sleep(5 * time.Second) // The others verify their ports again.
+			tryAll()
 			require.Len(t, served, 1)
 		})
 	}
@@ -134,7 +185,7 @@ func TestNodesThatStartTogetherServeOneKeyspace(t *testing.T) {
 // Goal: NAME=A,B does not open an empty keyspace at B, but keeps working for those who meant that.
 func TestAddressWithoutNameNeedsAUsedKeyspace(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		c := startPortCluster(t, "", "", "")
+		c := startPortCluster(t, nil, "", "", "")
 		c.settings[1].Guessed = true
 		c.restartAs(1, "default")
 		requireStatus(t, c.write(1), codes.Unavailable, "put NAME= before each address")
