@@ -18,10 +18,10 @@ var keyspaceGauges = map[*prometheus.Desc]func(*kvpb.KeyspaceUsage) int64{
 	keyspaceDesc("holdfast_keyspace_leases", "Number of leases."):                                   (*kvpb.KeyspaceUsage).GetLeases,
 
 	keyspaceDesc("holdfast_keyspace_full", "1 while growth is rejected because of the quota."): func(k *kvpb.KeyspaceUsage) int64 {
-		return countIf(k.Full)
+		return int64(oneIf(k.Full))
 	},
 	keyspaceDesc("holdfast_keyspace_loading", "1 while clients are rejected because an import or a restore has not finished."): func(k *kvpb.KeyspaceUsage) int64 {
-		return countIf(k.Loading)
+		return int64(oneIf(k.Loading))
 	},
 }
 
@@ -30,13 +30,6 @@ var refusingPortsDesc = prometheus.NewDesc("holdfast_keyspace_ports_refusing",
 
 func keyspaceDesc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help+" Reported only by the node that leads the keyspace's partition.", []string{"keyspace"}, nil)
-}
-
-func countIf(condition bool) int64 {
-	if condition {
-		return 1
-	}
-	return 0
 }
 
 // keyspaceCollector reports the keyspaces that this node leads, and the ports that it has for any.
@@ -69,11 +62,11 @@ func (c *keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	}
-	refusing := map[string]int64{}
+	refusing := map[string]float64{}
 	for _, port := range status.EtcdPorts {
-		refusing[port.Keyspace] += countIf(port.Refusal != "")
+		refusing[port.Keyspace] += oneIf(port.Refusal != "")
 	}
 	for name, ports := range refusing {
-		ch <- prometheus.MustNewConstMetric(refusingPortsDesc, prometheus.GaugeValue, float64(ports), name)
+		ch <- prometheus.MustNewConstMetric(refusingPortsDesc, prometheus.GaugeValue, ports, name)
 	}
 }
