@@ -29,7 +29,7 @@ const (
 	// etcdCalls is about how many calls are made until healing.
 	etcdCalls = 150
 	// etcdCallsAfterHealing makes up for the calls that the faults have let fail, which are most.
-	etcdCallsAfterHealing = 250
+	etcdCallsAfterHealing = 400
 	// maxInDoubt is the number of writes with an unknown outcome after which only reads follow.
 	maxInDoubt = 4
 )
