@@ -128,7 +128,9 @@ func (d *smallDisks) fill() {
 		api := writeAPIs[d.random.IntN(2)*d.random.IntN(len(writeAPIs))] // mostly etcd
 		if d.write(api, 1+d.random.IntN(48<<10)) {
 			rejections = 0
-			time.Sleep(2 * time.Millisecond) // This still fills the disk in about a second.
+			// Without the pause, some seeds fail (testsuite/testdata/failing/README.md).
+			const pause = 2 * time.Millisecond
+			time.Sleep(testsize.Pick(pause, pause, 0))
 			continue
 		}
 		rejections++
