@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -17,6 +18,23 @@ const (
 	// trimAfterDeletion is how long watches and followers have to read a large deletion from the log.
 	trimAfterDeletion = 15 * time.Second
 )
+
+// UnmeasuredShare is the ratio of the disk reserve to each amount of data that the last measurement
+// has missed: the writes in flight, the entries that wait to be applied, and those applied since.
+// Several leaders send such data, it is stored up to three times, and all of it must fit into half
+// of the reserve (HEALTH-5).
+const UnmeasuredShare = 128
+
+// FitReserve lowers the limits that are too high for a small disk reserve. 0 stands for no reserve.
+func (c *Config) FitReserve(reserve uint64) {
+	if reserve == 0 {
+		return
+	}
+	most := int(min(reserve/UnmeasuredShare, math.MaxInt32))
+	c.Large.Alone = min(c.Large.Alone, most)
+	c.Large.Shared = min(c.Large.Shared, most)
+	c.Tuning.Replica.BatchBytes = min(c.Tuning.Replica.BatchBytes, most/max(c.Sharding.Partitions, 1)+1)
+}
 
 // DiskMeasurement describes the disk of a node, in bytes.
 type DiskMeasurement struct {

@@ -177,7 +177,10 @@ func (s *Server) openData() (err error) {
 	s.peers.SetPeers(s.addresses)
 	s.peers.SetInitialMembers(s.dir.InitialMembers())
 	data, err := s.dir.Start(datadir.StartOptions{
-		Log:        wal.Options{Store: rand.Uint64() | 1, TailBytes: cmp.Or(s.cfg.Tuning.TailBytes, tailBytes), SegmentBytes: s.cfg.Tuning.SegmentBytes},
+		Log: wal.Options{
+			Store: rand.Uint64() | 1, TailBytes: cmp.Or(s.cfg.Tuning.TailBytes, tailBytes),
+			SegmentBytes: s.cfg.Tuning.SegmentBytes, OnRotate: s.space.measureNow,
+		},
 		OpenEngine: s.openEngine, NewNode: s.newNode,
 	})
 	if err != nil {
@@ -208,6 +211,7 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 		Host: s.host, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine, Rows: s.newRowCache(), Gate: s.dir, Seed: rand.Uint64(),
 		Load: load,
 	}
+	cfg.FitReserve(s.space.reserve)
 	s.cfg.Tuning.adjust(&cfg, &deps)
 	return node.New(cfg, deps)
 }
@@ -240,7 +244,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
 		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
-		Reserve:   s.space.reserve,
+		Reserve: s.space.reserve, OnApply: s.space.applied,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {

@@ -21,8 +21,8 @@ const (
 	minReserve = 16 << 20
 	// maxBallast is enough to replay the log and to flush a memtable.
 	maxBallast = 64 << 20
-	// Within nearReserve bytes of the reserve, the disk is measured every fastSpacePoll, so that a
-	// fast writer cannot get far in between.
+	// Within nearReserve bytes of the reserve, the disk is measured every fastSpacePoll, so that
+	// another program cannot get far in between. The node's own writes cause further measurements.
 	nearReserve   = 1 << 30
 	fastSpacePoll = 20 * time.Millisecond
 	slowSpacePoll = 250 * time.Millisecond
@@ -36,7 +36,11 @@ type spaceWatch struct {
 	reserve uint64
 	// anyShort is the last result of node.DiskSpace.AnyShort.
 	anyShort atomic.Bool
-	cancel   context.CancelFunc
+	// unmeasured counts the bytes that were applied since the last measurement.
+	unmeasured atomic.Uint64
+	// wake asks for a measurement.
+	wake   chan struct{}
+	cancel context.CancelFunc
 	// ballastDone is set once the ballast is complete, or has turned out to be impossible.
 	ballastDone bool
 }
@@ -49,6 +53,7 @@ func (s *Server) planSpace() error {
 		return nil // If the directory is unusable, openData explains why.
 	}
 	s.space.measurable = true
+	s.space.wake = make(chan struct{}, 1)
 	if cfg.DiskReserve < 0 {
 		return nil
 	}
@@ -90,6 +95,26 @@ func (c *Config) diskSpace() (free, size uint64, err error) {
 
 func (w *spaceWatch) ballastBytes() uint64 { return min(w.reserve/4, maxBallast) }
 
+func (w *spaceWatch) measureNow() { sleep.Wake(w.wake) }
+
+// applied is storage.PebbleOptions.OnApply.
+func (w *spaceWatch) applied(bytes int) {
+	if w.reserve > 0 && w.unmeasured.Add(uint64(bytes)) >= w.reserve/node.UnmeasuredShare {
+		w.measureNow()
+	}
+}
+
+// await waits until the next measurement is due, and reports whether ctx is still active.
+func (w *spaceWatch) await(ctx context.Context, pause time.Duration) bool {
+	select {
+	case <-w.wake:
+	case <-time.After(pause):
+	case <-ctx.Done():
+	}
+	w.unmeasured.Store(0)
+	return ctx.Err() == nil
+}
+
 // watchSpace measures the disk until spaceWatch.stop. It must be called before the loop runs, so
 // that the first measurement precedes all requests.
 func (s *Server) watchSpace() {
@@ -115,7 +140,7 @@ func (s *Server) watchSpace() {
 		s.loop.Post(func() { report(m) })
 	}
 	s.running.Go(func() {
-		for pause := fastSpacePoll; sleep.For(ctx, pause); {
+		for pause := fastSpacePoll; s.space.await(ctx, pause); {
 			pause = slowSpacePoll
 			m, err := measure()
 			if err != nil || s.loop.Call(ctx, func() { report(m) }) != nil {

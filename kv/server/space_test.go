@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -128,13 +129,31 @@ func (d *smallDisks) fill() {
 		api := writeAPIs[d.random.IntN(2)*d.random.IntN(len(writeAPIs))] // mostly etcd
 		if d.write(api, 1+d.random.IntN(48<<10)) {
 			rejections = 0
-			// Without the pause, some seeds fail (testsuite/testdata/failing/README.md).
-			const pause = 2 * time.Millisecond
-			time.Sleep(testsize.Pick(pause, pause, 0))
 			continue
 		}
 		rejections++
 		time.Sleep(time.Second)
+	}
+}
+
+// flood writes from many clients at once, until each has been rejected.
+func (d *smallDisks) flood() {
+	var writers sync.WaitGroup
+	var outcomes []map[string]bool
+	for i := range 64 {
+		w := *d
+		w.random = rand.New(rand.NewPCG(d.random.Uint64(), 2))
+		w.accepted = map[string]bool{}
+		outcomes = append(outcomes, w.accepted)
+		writers.Go(func() {
+			api := []string{"etcd", "client", "transaction", "store"}[i%4]
+			for w.write(api, 1+w.random.IntN(96<<10)) {
+			}
+		})
+	}
+	writers.Wait()
+	for _, accepted := range outcomes {
+		maps.Copy(d.accepted, accepted)
 	}
 }
 
@@ -266,6 +285,9 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 			stop := d.coordinate()
 			defer stop()
 			must(d.native.Put(t.Context(), []byte("large"), d.value(8<<10)))
+			if seed%4 < 2 {
+				d.flood()
+			}
 			d.fill()
 			require.True(t, d.anyFull())
 			for range 4 {

@@ -245,6 +245,9 @@ func (p *Pebble) Apply(batch env.Batch) error {
 	}
 	p.applied.Add(1)
 	p.reclaimer.written.Add(uint64(size))
+	if p.opts.OnApply != nil {
+		p.opts.OnApply(size)
+	}
 	p.pacer.wrote(size)
 	return nil
 }

@@ -35,6 +35,8 @@ type PebbleOptions struct {
 	// Reserve is the disk space that the engine's owner tries to keep free, or 0. Compactions are
 	// sized to fit into it.
 	Reserve uint64
+	// OnApply is called with the size of each applied batch. It may be nil, and must not block.
+	OnApply func(bytes int)
 	// RandomReads counts the bytes that gets and short scans read from files. The data that
 	// compactions and long scans read is not counted.
 	RandomReads *atomic.Int64

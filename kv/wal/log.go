@@ -35,6 +35,8 @@ type Options struct {
 	// MustExist makes Open fail with ErrMissing instead of creating a log. Set it if the node has
 	// had a log before.
 	MustExist bool
+	// OnRotate is called when a segment is full. It may be nil, and must not block.
+	OnRotate func()
 }
 
 // Log is the open log of a node.
@@ -215,6 +217,9 @@ func (s *segment) grow(limit int64) error {
 
 // rotate starts the next segment. All frames of the active one are synced.
 func (l *Log) rotate() error {
+	if l.options.OnRotate != nil {
+		defer l.options.OnRotate()
+	}
 	next, err := createSegment(&l.options, &segmentHeader{
 		version: formatVersion, chain: l.next.chain, cluster: l.options.Cluster, node: l.options.Node,
 		number: l.active.number + 1, frame: l.next.number, store: l.options.Store,
