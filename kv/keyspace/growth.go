@@ -13,21 +13,16 @@ const (
 	maxCompactorValue = 20
 )
 
-// NeedsSpace reports whether an encoded etcdpb.Command may add data, in any state of its keyspace.
-func NeedsSpace(command []byte) bool {
+// NeedsSpace reports whether an encoded etcdpb.Command may add data, in any state of its keyspace,
+// and whether it does so as a step of a load.
+func NeedsSpace(command []byte) (needs, loads bool) {
 	var c etcdpb.Command
 	if decoding.Unmarshal(command, &c) != nil {
-		return false // Apply rejects it.
+		return false, false // Apply rejects it.
 	}
 	// The first step of a load counts too, because it empties a keyspace that could not be refilled.
-	loads := c.Load != nil && c.Load.Step != etcdpb.Load_FINISH
-	return loads || c.Grant != nil || opNeedsSpace(c.Op)
-}
-
-// IsLoad reports whether an encoded etcdpb.Command is a step of a load.
-func IsLoad(command []byte) bool {
-	var c etcdpb.Command
-	return decoding.Unmarshal(command, &c) == nil && c.Load != nil
+	loads = c.Load != nil && c.Load.Step != etcdpb.Load_FINISH
+	return loads || c.Grant != nil || opNeedsSpace(c.Op), loads
 }
 
 func opNeedsSpace(op *etcdpb.RequestOp) bool {

@@ -51,6 +51,8 @@ type spaceCheck struct {
 	parts    []txn.Part
 	keyspace *machine.KeyspacePart
 	proceed  func()
+	// loads is set by atRisk for a step of an import or a restore of a keyspace.
+	loads bool
 
 	// These fields belong to the apply job until ReadDone.
 	repeated, copiesLargeValue bool
@@ -80,9 +82,12 @@ func (q *request) checkSpace(parts []txn.Part, proceed func()) {
 }
 
 // atRisk reports whether the write adds data to a partition that is short of space.
-func (c *spaceCheck) atRisk() bool {
+func (c *spaceCheck) atRisk() (risk bool) {
 	if c.keyspace != nil {
-		return c.SpaceBlocker(c.replica.Group(), health.BulkGrowth) != 0 && keyspace.NeedsSpace(c.keyspace.Request)
+		if c.SpaceBlocker(c.replica.Group(), health.BulkGrowth) != 0 {
+			risk, c.loads = keyspace.NeedsSpace(c.keyspace.Request)
+		}
+		return risk
 	}
 	for _, p := range c.parts {
 		growth, _ := growthOf(p.Ops)
@@ -170,7 +175,7 @@ func (c *spaceCheck) keyspaceGrowth() health.Growth {
 	command := c.keyspace.Request
 	small := c.Space.SmallKeyspace()
 	switch {
-	case len(command) > smallCommandBytes || c.live > small || keyspace.IsLoad(command):
+	case len(command) > smallCommandBytes || c.live > small || c.loads:
 		return health.BulkGrowth
 	case c.live+c.history > small:
 		// This may be an application like Patroni, which writes little and never compacts. It may
