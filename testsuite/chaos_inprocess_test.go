@@ -61,6 +61,7 @@ var checks = []string{
 	"interrupted etcd writes with an unknown outcome", "restored keys of keyspaces compared with the model",
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
+	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.

@@ -28,11 +28,8 @@ import (
 func checkCramped(ctx context.Context, n *Node, from *Client) error {
 	c := n.cluster
 	n.Stop()
-	for _, name := range []string{sequentialKeyspace, crowdedKeyspace} {
-		if !slices.Contains(c.keyspaces, name) {
-			c.serveKeyspace(name)
-		}
-	}
+	c.serveKeyspace(sequentialKeyspace)
+	c.serveKeyspace(crowdedKeyspace)
 	var late atomic.Bool
 	c.Configure = append(c.Configure, func(_ *Node, cfg *server.Config) {
 		cfg.Tuning.Etcd.Memory = crampedMemory

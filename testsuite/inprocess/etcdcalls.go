@@ -15,6 +15,7 @@ import (
 const (
 	etcdNoLeader   = "etcdserver: no leader"
 	etcdOverloaded = "etcdserver: too many requests"
+	etcdNoSpace    = "etcdserver: mvcc: database space exceeded"
 )
 
 // etcdFailures maps the text of an error to the failure that the model reports.

@@ -23,10 +23,14 @@ const (
 	sequentialKeyspace = "chaos"
 	crowdedKeyspace    = "chaos-2"
 	visitedKeyspace    = "visited"
+	// operatedKeyspace gets a quota, full disks and a mistyped name.
+	operatedKeyspace = "operated"
 )
 
 // keyspacePorts leaves a gap for the keyspace of the load trials.
-var keyspacePorts = map[string]uint16{sequentialKeyspace: etcdPort, crowdedKeyspace: etcdPort + 2, visitedKeyspace: etcdPort + 3}
+var keyspacePorts = map[string]uint16{
+	sequentialKeyspace: etcdPort, crowdedKeyspace: etcdPort + 2, visitedKeyspace: etcdPort + 3, operatedKeyspace: etcdPort + 4,
+}
 
 // progressInterval lets a watch without events learn soon that it has caught up.
 const progressInterval = 200 * time.Millisecond
@@ -46,6 +50,9 @@ func (n *Node) etcdAddress() string {
 
 // serveKeyspace lets all nodes serve a keyspace. Call it before they start.
 func (c *Cluster) serveKeyspace(name string) {
+	if slices.Contains(c.keyspaces, name) {
+		return
+	}
 	c.keyspaces = append(c.keyspaces, name)
 	c.Configure = append(c.Configure, func(n *Node, cfg *server.Config) {
 		cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: name, Address: n.keyspaceAddress(name)})

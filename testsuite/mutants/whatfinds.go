@@ -27,7 +27,7 @@ var oracles = slices.Concat(outside, []string{
 // because the simulation's hunter must not link their packages.
 var ShellOracles = []string{
 	"archive", "connections", "cut-off", "etcd", "hot-keys", "keyspace", "leaks", "ledger", "outcomes", "permissions", "range-deletes",
-	"redis", "redis-dialog", "restart", "scans", "settings", "shutdown", "store", "timer",
+	"redis", "redis-dialog", "restart", "scans", "settings", "shutdown", "space", "store", "timer",
 }
 
 // workloadOracles returns the oracles of the workloads that are not listed in outside.

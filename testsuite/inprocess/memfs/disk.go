@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // Op is a kind of operation. Kinds can be combined with |.
@@ -44,6 +46,8 @@ type Disk struct {
 	stats  Stats
 	// capacity is the size of the disk, or 0 if it has no limit.
 	capacity int64
+	// reported replaces the real usage, unless it is zero.
+	reported vfs.DiskUsage
 }
 
 // NewDisk returns an empty disk. The seed determines what power losses and damage hit.
@@ -100,6 +104,14 @@ func (d *Disk) SetCapacity(bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.capacity = bytes
+}
+
+// ReportUsage fixes the result of GetDiskUsage, as if another program made up for each change of
+// the files. It limits no writes.
+func (d *Disk) ReportUsage(free, total uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reported = vfs.DiskUsage{AvailBytes: free, TotalBytes: total, UsedBytes: total - free}
 }
 
 // Used returns the total size of the files.

@@ -255,6 +255,9 @@ func (*Mount) PathDir(name string) string { return path.Dir(name) }
 func (m *Mount) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
+	if m.disk.reported.TotalBytes > 0 {
+		return m.disk.reported, nil
+	}
 	total := uint64(m.disk.capacity)
 	if total == 0 {
 		return vfs.DiskUsage{}, vfs.ErrUnsupported

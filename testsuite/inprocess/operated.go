@@ -1,0 +1,131 @@
+package inprocess
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// operated is what the activities with full disks, a quota and a typo have in common.
+type operated struct {
+	run    *Run
+	random *rand.Rand
+	// ports and native are connected during the finale.
+	ports  etcdEndpoints
+	native *client.Client
+}
+
+// newOperated lets all nodes serve operatedKeyspace in a third of the runs, and returns nil in the
+// others.
+func newOperated(r *Run, name string) *operated {
+	o := &operated{run: r, random: r.Stream(name)}
+	if o.random.IntN(3) > 0 || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
+		return nil
+	}
+	r.Cluster.serveKeyspace(operatedKeyspace)
+	return o
+}
+
+// finale returns an activity that calls play while the clients are connected.
+func (o *operated) finale(play func(context.Context) error) *Activity {
+	return &Activity{Finale: func(ctx context.Context) (err error) {
+		o.native, err = dialUnlimited(ctx, o.run.Operator, "")
+		if err != nil {
+			return err
+		}
+		defer o.native.Close()
+		o.ports = o.run.dialKeyspace(operatedKeyspace)
+		defer o.ports.close()
+		return play(ctx)
+	}}
+}
+
+// anyNode prefers the members, since other nodes may let each call time out.
+func (o *operated) anyNode() *Node {
+	if members := dependentNodes(o.run.Cluster); len(members) > 0 {
+		return plan.Pick(o.random, members...)
+	}
+	return cmp.Or(o.run.Cluster.FirstLeader(), o.run.Cluster.Node(1))
+}
+
+// call makes one attempt of a call to the keyspace, through any node and protocol.
+func (o *operated) call(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
+	ctx, cancel := context.WithTimeout(ctx, etcdPatience)
+	defer cancel()
+	port := o.ports[o.anyNode().Number-1]
+	port.JSON = o.random.IntN(2) == 0
+	return port.Call(ctx, m, req, resp)
+}
+
+func (o *operated) insist(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
+	return persist(ctx, func(ctx context.Context) error { return o.call(ctx, m, req, resp) })
+}
+
+// mayRestart restarts the leader or another node in half of the calls.
+func (o *operated) mayRestart() {
+	if n := o.anyNode(); o.random.IntN(2) == 0 && !n.isDamaged() && n.Stop() {
+		_ = n.Start() // Start reports an error that no fault explains
+	}
+}
+
+// attempt tries a write once. It returns client.ErrNoSpace for its API's error for a lack of space.
+type attempt func(context.Context) error
+
+func (o *operated) etcdWrite(m etcdtest.Method, req proto.Message) attempt {
+	return func(ctx context.Context) error {
+		err := o.call(ctx, m, req, &etcdpb.Empty{})
+		if s := status.Convert(err); s.Code() == codes.ResourceExhausted && s.Message() == etcdNoSpace {
+			return client.ErrNoSpace
+		}
+		return err
+	}
+}
+
+// fits repeats a write until it succeeds, or is rejected for a lack of space.
+func (a attempt) fits(ctx context.Context) (fits bool, err error) {
+	err = persist(ctx, func(ctx context.Context) error {
+		err := a(ctx)
+		fits = err == nil
+		if errors.Is(err, client.ErrNoSpace) {
+			return nil
+		}
+		return err
+	})
+	return fits, err
+}
+
+// requireAlarm checks the three ways in which etcd's tools learn of a lack of space.
+func (o *operated) requireAlarm(ctx context.Context, want bool) error {
+	return persist(ctx, func(ctx context.Context) error {
+		alarms, state := &etcdpb.AlarmResponse{}, &etcdpb.StatusResponse{}
+		if err := o.call(ctx, etcdtest.Alarm, &etcdpb.AlarmRequest{}, alarms); err != nil {
+			return err
+		}
+		if err := o.call(ctx, etcdtest.Status, &etcdpb.Empty{}, state); err != nil {
+			return err
+		}
+		code, health, err := o.ports[o.anyNode().Number-1].Get(ctx, "/health")
+		if err != nil {
+			return err
+		}
+		for _, report := range []string{alarms.String(), state.String(), string(health)} {
+			if strings.Contains(report, "NOSPACE") != want || (code != http.StatusOK) != want {
+				return fmt.Errorf("the alarm must be %t, but /health has the status %d, and a node reports {%s}", want, code, report)
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,101 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+)
+
+// quota fills a keyspace of the healed cluster up to a quota.
+type quota struct{ *operated }
+
+func newQuota(r *Run) *Activity {
+	q := quota{newOperated(r, "quota")}
+	if q.operated == nil {
+		return nil
+	}
+	return q.finale(q.play)
+}
+
+func (q quota) set(ctx context.Context, bytes int64) error {
+	return persist(ctx, func(ctx context.Context) error {
+		return errorOf(etcd.Send(ctx, q.native, operatedKeyspace, &etcdpb.Command{Quota: &bytes}))
+	})
+}
+
+func (q quota) play(ctx context.Context) error {
+	lease := &etcdpb.LeaseResponse{}
+	if err := q.insist(ctx, etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, lease); err != nil {
+		return err
+	}
+	if err := q.fill(ctx); err != nil {
+		return fmt.Errorf("filling a keyspace up to its quota: %w", err)
+	}
+	q.mayRestart()
+	if err := q.requireAlarm(ctx, true); err != nil {
+		return err
+	}
+	put := &etcdpb.PutRequest{Key: []byte("quota/last")}
+	erase := &etcdpb.DeleteRangeRequest{Key: []byte("quota/"), RangeEnd: []byte(endOf("quota/"))}
+	for _, w := range []struct {
+		method etcdtest.Method
+		req    proto.Message
+		fits   bool
+	}{
+		{etcdtest.Put, put, false},
+		{etcdtest.Txn, &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{{RequestPut: put}}}, false},
+		{etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, false},
+		{etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: lease.ID}, true},
+		{etcdtest.Txn, &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{{RequestDeleteRange: erase}}}, true},
+	} {
+		fits, err := q.etcdWrite(w.method, w.req).fits(ctx)
+		if err != nil {
+			return fmt.Errorf("%s at the quota: %w", w.method.Name, err)
+		}
+		if fits != w.fits {
+			q.run.Report(verdict.Violationf(OracleSpace, "quota", "at the quota, %s {%v} was accepted: %t", w.method.Name, w.req, fits))
+		}
+	}
+	// The keyspace has to compact its history by itself.
+	if err := q.insist(ctx, etcdtest.Put, put, &etcdpb.Empty{}); err != nil {
+		return fmt.Errorf("the keys were deleted, but a put fails: %w", err)
+	}
+	if err := q.requireAlarm(ctx, false); err != nil {
+		return err
+	}
+	q.run.Count("quotas reached and left", 1)
+	return q.set(ctx, 0)
+}
+
+// fill sets a quota, and writes until the keys and values alone have reached it. None of the writes
+// may be rejected for longer than a compaction takes.
+func (q quota) fill(ctx context.Context) error {
+	listed := &etcdpb.RangeResponse{}
+	if err := q.insist(ctx, etcdtest.Range, allEtcdKeys(), listed); err != nil {
+		return err
+	}
+	var size int64
+	for _, kv := range listed.Kvs {
+		size += int64(len(kv.Key) + len(kv.Value))
+	}
+	limit := size + 2000 + q.random.Int64N(4000)
+	if err := q.set(ctx, limit); err != nil {
+		return err
+	}
+	for size < limit {
+		put := &etcdpb.PutRequest{Key: fmt.Append(nil, "quota/", size), Value: make([]byte, q.random.IntN(2000))}
+		// An earlier attempt may have reached the quota.
+		once := &etcdpb.TxnRequest{Compare: []*etcdpb.Compare{{Key: put.Key}}, Success: []*etcdpb.RequestOp{{RequestPut: put}}}
+		if err := q.insist(ctx, etcdtest.Txn, once, &etcdpb.Empty{}); err != nil {
+			return err
+		}
+		size += int64(len(put.Key) + len(put.Value))
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// typo restarts a node of the healed cluster with another name for a keyspace (GATE-5).
+type typo struct {
+	*operated
+	node *Node
+	// settings has the server.Keyspace with which a node replaces the name of operatedKeyspace.
+	settings sync.Map
+}
+
+const mistypedKeyspace = "opreated"
+
+// typoKey exists in operatedKeyspace, and stands for a lock.
+var typoKey = []byte("held")
+
+func newTypo(r *Run) *Activity {
+	// A node that is being removed may stop serving at any time.
+	if r.Plan.Has(plan.Retire) {
+		return nil
+	}
+	t := &typo{operated: newOperated(r, "typo")}
+	if t.operated == nil {
+		return nil
+	}
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
+		if setting, changed := t.settings.Load(n); changed {
+			at := slices.IndexFunc(cfg.Etcd, func(k server.Keyspace) bool { return k.Name == operatedKeyspace })
+			cfg.Etcd[at] = setting.(server.Keyspace)
+		}
+	})
+	return t.finale(t.play)
+}
+
+// The states of a port.
+const (
+	portRefuses    = "refuses its clients"
+	portHasKey     = "serves the keyspace"
+	portHasAnother = "serves another keyspace"
+)
+
+type typoStep struct {
+	name      string
+	confirmed bool
+	// forgets deletes the node's record of its keyspaces, so that it has to ask the cluster.
+	forgets bool
+	want    string
+}
+
+func (t *typo) draw() []typoStep {
+	// The second start shows that a refused name has left no trace that would justify it.
+	steps := []typoStep{
+		{name: mistypedKeyspace, forgets: t.random.IntN(2) == 0, want: portRefuses},
+		{name: mistypedKeyspace, forgets: t.random.IntN(3) == 0, want: portRefuses},
+	}
+	if t.random.IntN(2) == 0 {
+		return append(steps, typoStep{name: operatedKeyspace, want: portHasKey})
+	}
+	return append(steps[:1],
+		typoStep{name: mistypedKeyspace, confirmed: true, want: portHasAnother},
+		plan.Pick(t.random, typoStep{name: mistypedKeyspace, want: portHasAnother}, typoStep{name: operatedKeyspace, want: portRefuses}),
+		typoStep{name: operatedKeyspace, confirmed: true, want: portHasKey})
+}
+
+func (t *typo) play(ctx context.Context) error {
+	n := t.anyNode()
+	if n.isDamaged() || n.Server() == nil {
+		return nil
+	}
+	t.node = n
+	if err := t.ports[n.Number-1:n.Number].insist(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: typoKey}, &etcdpb.Empty{}); err != nil {
+		return err
+	}
+	for _, step := range t.draw() {
+		t.run.Logf("RESTARTING %v with %+v", n, step)
+		n.Stop()
+		if step.forgets {
+			_ = n.Disk.Mount().Remove(path.Join(DataDir, datadir.KeyspacesFile)) // An earlier step may have deleted it.
+		}
+		t.settings.Store(n, server.Keyspace{Name: step.name, Address: n.keyspaceAddress(operatedKeyspace), Confirmed: step.confirmed})
+		if err := n.Start(); err != nil {
+			return err
+		}
+		if err := persist(ctx, func(ctx context.Context) error { return t.check(ctx, step) }); err != nil {
+			return fmt.Errorf("%v was started with %+v: %w", n, step, err)
+		}
+	}
+	t.run.Count("mistyped keyspaces refused", 1)
+	return nil
+}
+
+// check returns an error until the port has shown its state.
+func (t *typo) check(ctx context.Context, step typoStep) error {
+	port := dialEtcd(t.node.keyspaceAddress(operatedKeyspace), t.run.Operator.Dial)
+	defer port.Close()
+	port.JSON = t.random.IntN(2) == 0
+	resp := &etcdpb.RangeResponse{}
+	got := portHasAnother
+	switch err := port.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: typoKey}, resp); {
+	case err != nil && strings.Contains(err.Error(), "--etcd-confirm"):
+		got = portRefuses
+	case err != nil:
+		return err
+	case len(resp.Kvs) > 0:
+		got = portHasKey
+	}
+	if got != step.want {
+		t.node.violate(OracleEtcd, "typo", "was started with %+v, but its port %s", step, got)
+	}
+	if got != portRefuses {
+		return nil
+	}
+	if _, err := (&etcdOutage{port: port}).watch(ctx, false); err == nil {
+		t.node.violate(OracleEtcd, "typo", "refuses a range, but creates a watch")
+	}
+	_, code, _, err := newProber(t.run).get(ctx, t.node, "/readyz")
+	if code == http.StatusOK {
+		t.node.violate(OracleEtcd, "typo", "refuses the clients of a keyspace, but is ready")
+	}
+	return err
+}
