@@ -20,6 +20,11 @@ func BindingOf(keyspace, address string) Binding {
 	return Binding{Keyspace: keyspace, Host: host, Port: port}
 }
 
+// OnAllHosts reports whether b gets the clients of every IP address of its node.
+func (b Binding) OnAllHosts() bool {
+	return b.Port != "" && (b.Host == "" || net.ParseIP(b.Host).IsUnspecified())
+}
+
 // Rival returns the other keyspace that the bindings of one node have at the address of b, or "".
 // Hosts differ between nodes and between restarts, so they only matter if one port number has
 // several keyspaces.
@@ -28,6 +33,9 @@ func (b Binding) Rival(bindings []Binding) string {
 	for _, other := range bindings {
 		if other.Port != b.Port {
 			continue
+		}
+		if b.OnAllHosts() && other.Keyspace != b.Keyspace && !slices.Contains(bindings, b) {
+			return other.Keyspace
 		}
 		atPort = append(atPort, other.Keyspace)
 		if other.Host == b.Host {

@@ -42,6 +42,9 @@ func (p *etcdPorts) find(s datadir.Served) int {
 func (p *etcdPorts) problem(s datadir.Served) string {
 	const changed = "%s has served keyspace %q, and would now serve %q, in which its clients would not find their keys and locks"
 	if rival := listenBinding(s).Rival(bindingsOf(p.recorded, listenBinding)); rival != "" {
+		if !hasAddress(p.recorded, s.Address) {
+			return fmt.Sprintf("%s is new, but "+changed, s.Address, "its port number", rival, s.Keyspace)
+		}
 		return fmt.Sprintf(changed, s.Address, rival, s.Keyspace)
 	}
 	if rival := urlBinding(s).Rival(bindingsOf(p.recorded, urlBinding)); rival != "" {
@@ -51,6 +54,32 @@ func (p *etcdPorts) problem(s datadir.Served) string {
 		return fmt.Sprintf("the member list would send the clients of keyspace %q to %s, but that port serves keyspace %q", s.Keyspace, s.URL, rival)
 	}
 	return ""
+}
+
+// record adds an address, in place of the records that it supersedes. An address that has only been
+// removed keeps its record, so that it cannot return with the keyspace of its neighbor.
+func (p *etcdPorts) record(s datadir.Served) {
+	own := listenBinding(s)
+	newAddress := !hasAddress(p.recorded, s.Address)
+	newKeyspace := !own.Among(bindingsOf(p.recorded, listenBinding))
+	p.recorded = slices.DeleteFunc(p.recorded, func(r datadir.Served) bool {
+		switch {
+		case r.Address == s.Address:
+			return true
+		case listenBinding(r).Port != own.Port, hasAddress(p.current, r.Address):
+			return false
+		case own.OnAllHosts(), r.URL == s.URL:
+			return true // The clients of r now reach s.
+		default:
+			// The node has moved to another host, as a pod does at each restart.
+			return newAddress && (newKeyspace || r.Keyspace == s.Keyspace)
+		}
+	})
+	p.recorded = append(p.recorded, s)
+}
+
+func hasAddress(all []datadir.Served, address string) bool {
+	return slices.ContainsFunc(all, func(s datadir.Served) bool { return s.Address == address })
 }
 
 // checkEtcdPorts compares the settings with the record, and has new addresses verified. A mistake
@@ -87,19 +116,12 @@ func (s *Server) checkEtcdPorts() {
 	}
 }
 
-// recordEtcdPort records that an address is served, in place of what its port has served before.
+// recordEtcdPort records that an address is served, and saves the record.
 func (s *Server) recordEtcdPort(served datadir.Served) {
 	p := &s.etcdPorts
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.recorded = slices.DeleteFunc(p.recorded, func(r datadir.Served) bool {
-		// Another address with this port number keeps its record, above all if it is being refused.
-		beside := r.Address != served.Address && slices.ContainsFunc(p.current, func(c datadir.Served) bool { return c.Address == r.Address })
-		return listenBinding(r).Port == listenBinding(served).Port && r != served && !beside
-	})
-	if !slices.Contains(p.recorded, served) {
-		p.recorded = append(p.recorded, served)
-	}
+	p.record(served)
 	// A full disk must not close the port. Without the record, the next run asks the cluster again.
 	if err := datadir.WriteServed(s.cfg.FS, s.dir.Path(), p.recorded); err != nil {
 		s.log.Warn("cannot record which keyspaces this node serves", "error", err)

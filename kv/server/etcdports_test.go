@@ -195,15 +195,41 @@ func TestAddressWithoutNameNeedsAUsedKeyspace(t *testing.T) {
 	})
 }
 
-func TestSettingsAreComparedWithTheRecord(t *testing.T) {
-	served := func(settings string) (all []datadir.Served) {
-		for setting := range strings.FieldsSeq(settings) {
-			parts := strings.Split(setting, "=")
-			all = append(all, datadir.Served{Keyspace: parts[0], Address: parts[1], URL: "http://" + parts[len(parts)-1]})
-		}
-		return all
+// parseServed parses settings of the form NAME=ADDRESS or NAME=ADDRESS=ADVERTISED.
+func parseServed(settings string) (all []datadir.Served) {
+	for setting := range strings.FieldsSeq(settings) {
+		parts := strings.Split(setting, "=")
+		all = append(all, datadir.Served{Keyspace: parts[0], Address: parts[1], URL: "http://" + parts[len(parts)-1]})
 	}
-	// A setting is NAME=ADDRESS or NAME=ADDRESS=ADVERTISED. The first one of now is judged.
+	return all
+}
+
+// GATE-5.
+func TestRecordKeepsRemovedAddresses(t *testing.T) {
+	// Commas separate the settings of consecutive runs.
+	for name, x := range map[string]struct{ runs, record string }{
+		"removed keyspace":  {"a=h:1 b=g:1, a=h:1", "a=h:1 b=g:1"},
+		"removed address":   {"a=h:1 a=f:1 b=g:1, a=h:1 b=g:1", "a=h:1 a=f:1 b=g:1"},
+		"removed and moved": {"a=h:1 b=g:1, a=f:1", "a=f:1 b=g:1"},
+		"new hosts":         {"a=h:1 b=g:1, a=f:1 b=e:1, a=d:1 b=c:1", "a=d:1 b=c:1"},
+		"new name":          {"a=h:1 b=g:1, c=h:1", "c=h:1 b=g:1"},
+		"new host and name": {"a=h:1, b=g:1", "b=g:1"},
+		"all hosts":         {"a=h:1 b=g:1 b=g:2, a=:1", "a=:1 b=g:2"},
+		"URL taken over":    {"a=h:1=n:8 b=g:1=n:9, a=h:1=n:9", "a=h:1=n:9"},
+	} {
+		p := &etcdPorts{}
+		for settings := range strings.SplitSeq(x.runs, ",") {
+			p.current = parseServed(settings)
+			for _, s := range p.current {
+				p.record(s)
+			}
+		}
+		require.ElementsMatch(t, parseServed(x.record), p.recorded, name)
+	}
+}
+
+func TestSettingsAreComparedWithTheRecord(t *testing.T) {
+	// The first setting of now is judged.
 	for name, x := range map[string]struct{ before, now, problem string }{
 		"new host":                {"a=h:1", "a=g:1", ""},
 		"new port":                {"a=h:1", "b=h:2", ""},
@@ -211,11 +237,15 @@ func TestSettingsAreComparedWithTheRecord(t *testing.T) {
 		"swapped ports":           {"a=h:1 b=h:2", "a=h:2 b=h:1", `served keyspace "b"`},
 		"one port of two hosts":   {"a=h:1 b=g:1", "b=g:1 a=h:1", ""},
 		"swapped hosts":           {"a=h:1 b=g:1", "b=h:1 a=g:1", `served keyspace "a"`},
+		"all hosts after two":     {"a=h:1 b=g:1", "a=0.0.0.0:1=h:1", `served keyspace "b"`},
+		"all hosts after one":     {"a=h:1 b=g:2", "a=:1=h:1", ""},
+		"all hosts as before":     {"a=:1=h:1 b=g:1", "a=:1=h:1 b=g:1", ""},
+		"second keyspace at port": {"a=h:1", "b=g:1 a=h:1", "g:1 is new, but its port number"},
 		"swapped URLs":            {"a=h:1=n:8 b=h:2=n:9", "a=h:1=n:9 b=h:2=n:8", `served keyspace "b"`},
 		"URL of another keyspace": {"", "a=h:1=n:2 b=h:2", `that port serves keyspace "b"`},
 		"confirmed mapping":       {"a=h:1=n:2", "a=h:1=n:2 b=h:2=n:3", ""},
 	} {
-		p := &etcdPorts{recorded: served(x.before), current: served(x.now)}
+		p := &etcdPorts{recorded: parseServed(x.before), current: parseServed(x.now)}
 		problem := p.problem(p.current[0])
 		require.Contains(t, problem, x.problem, name)
 		require.Equal(t, x.problem == "", problem == "", name)
