@@ -52,7 +52,8 @@ func (sp *space) keepAnnouncing() {
 // to report in an outage.
 func (sp *space) renewAnnouncement() error {
 	self := sp.self()
-	if len(self.ClientURLs) == 0 && !slices.ContainsFunc(sp.listeners, func(a *address) bool { return a.claimed }) {
+	listed := sp.outdated.Load() || slices.ContainsFunc(sp.listeners, func(a *address) bool { return a.claimed })
+	if len(self.ClientURLs) == 0 && !listed {
 		return nil // A mistyped name must not become a keyspace.
 	}
 	if err := sp.announce(self); err != nil {
@@ -73,9 +74,14 @@ func (sp *space) announce(self *etcdpb.Member) error {
 	return err
 }
 
+// member returns this node without client URLs.
+func (s *Server) member() *etcdpb.Member {
+	return &etcdpb.Member{ID: s.cfg.Node, Name: fmt.Sprint("node-", s.cfg.Node), PeerURLs: []string{s.cfg.PeerURL}}
+}
+
 // self returns how this node appears to clients.
 func (sp *space) self() *etcdpb.Member {
-	m := &etcdpb.Member{ID: sp.cfg.Node, Name: fmt.Sprint("node-", sp.cfg.Node), PeerURLs: []string{sp.cfg.PeerURL}}
+	m := sp.member()
 	for _, a := range sp.listeners {
 		if a.served() && !slices.Contains(m.ClientURLs, a.URL) {
 			m.ClientURLs = append(m.ClientURLs, a.URL)

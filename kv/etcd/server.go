@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -45,6 +46,9 @@ type Keyspace struct {
 	// Guessed is set if the operator may have meant another name. Verification then requires that
 	// the keyspace has been used.
 	Guessed bool
+	// Confirmed is set if the address may have served another keyspace, whose member list must then
+	// stop naming it.
+	Confirmed bool
 }
 
 // Limits are the sizes that tests lower. Each zero field means its default.
@@ -125,7 +129,9 @@ type space struct {
 	port      *grpcio.Port
 	// listeners are those of the port, in the same order.
 	listeners []*address
-	// wanted is signaled when a call waits for the verification of an address.
+	// outdated is set if the member list has named an address that now serves another keyspace.
+	outdated atomic.Bool
+	// wanted is signaled when a call waits for the verification of an address, or outdated is set.
 	wanted  chan struct{}
 	feed    feed
 	known   lastKnown
@@ -149,6 +155,7 @@ func Start(cfg Config) *Server {
 	for _, sp := range s.spaces {
 		sp.start(conns, memory)
 	}
+	s.running.Go(s.withdrawReassigned)
 	cfg.Service.Attach(s)
 	return s
 }

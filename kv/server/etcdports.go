@@ -110,6 +110,7 @@ func (s *Server) checkEtcdPorts() {
 		default:
 			s.keyspaces[i].Verified = func() { s.recordEtcdPort(served) }
 		}
+		s.keyspaces[i].Confirmed = p.current[i].Confirmed
 	}
 	for _, served := range known {
 		s.recordEtcdPort(served)

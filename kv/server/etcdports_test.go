@@ -120,6 +120,25 @@ func TestNewPortMustAgreeWithOtherNodes(t *testing.T) {
 	})
 }
 
+// Goal: clients that follow the member list are not sent to another keyspace.
+func TestReassignedPortLeavesItsOldMemberList(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startPortCluster(t, nil, "pg", "pg", "pg")
+		members := func() []*etcdpb.Member {
+			time.Sleep(5 * time.Second) // for the announcements
+			list := &etcdpb.MemberListResponse{}
+			require.NoError(t, c.etcdClient(1, "pg", nil).Call(t.Context(), etcdtest.MemberList, &etcdpb.Empty{}, list))
+			return list.Members
+		}
+		require.Len(t, members(), 3)
+		c.settings[3].Confirmed = true
+		c.restartAs(3, "other")
+		require.Len(t, members(), 2)
+		c.restartAs(3, "pg")
+		require.Len(t, members(), 3)
+	})
+}
+
 // claimTogether holds back the first announcement of each node until all have made one, so that
 // none has seen a rival before.
 func claimTogether(nodes int) func(*Config) {
