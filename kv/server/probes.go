@@ -28,17 +28,23 @@ type probes struct {
 	waitsFor string
 	// stall is why the node is stalled, or "".
 	stall string
+	// refusal is Server.etcdRefusal, or nil before the ports serve. It is asked at each probe,
+	// since a refusal comes right after the start, when a rolling update is waiting for the node.
+	refusal func() string
 	// ended is why the node has stopped serving, or "" while it serves.
 	ended string
 }
 
 // watch checks the event loop periodically until the loop is closed.
 func (p *probes) watch(s *Server) {
+	p.mu.Lock()
+	p.refusal = s.etcdRefusal
+	p.mu.Unlock()
 	p.note("the event loop has not answered yet")
 	var beat func()
 	beat = func() {
 		every, waitsFor := heartbeatEvery, s.node.WaitsFor()
-		p.note(cmp.Or(s.etcdRefusal(), waitsFor))
+		p.note(waitsFor)
 		if waitsFor != "" {
 			every = heartbeatEveryAtStart
 		}
@@ -77,6 +83,8 @@ func (p *probes) unready() string {
 		return p.ended
 	case p.beat.IsZero():
 		return "the node is opening its data"
+	case p.refusal != nil:
+		return cmp.Or(p.stall, p.refusal(), p.waitsFor)
 	}
 	return cmp.Or(p.stall, p.waitsFor)
 }
