@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -20,9 +19,7 @@ func (s *Server) withdrawReassigned() {
 		}
 	}
 	for len(confirmed) > 0 && s.withdrawRivals(confirmed) != nil {
-		select {
-		case <-time.After(announcePause):
-		case <-s.stopping.Done():
+		if !sleep.For(s.stopping, announcePause) {
 			return
 		}
 	}
