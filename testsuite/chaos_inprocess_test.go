@@ -62,6 +62,7 @@ var checks = []string{
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
+	"repeated calls of Lock that were canceled", "writes beside one full disk checked",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.

@@ -12,6 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/versions"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
@@ -254,7 +256,7 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 	r.drivers = append(r.drivers, &heir{actor: a, backup: b, random: r.stream("heir", 0), restoredAt: time.Now(), done: make(chan error, 1)})
 	r.recordRestored(b)
 	// Even a rejection is retried, because a new cluster may not have its feature level yet.
-	if err := insist(ctx, "the restore", func(int) error { return restoreOnce(ctx, s, a.client(), b) }); err != nil {
+	if err := insist(ctx, "the restore", func(int) error { return a.restoreOnce(ctx, s, b) }); err != nil {
 		return err
 	}
 	r.count("backups restored", 1)
@@ -285,8 +287,8 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 
 // restoreOnce starts or resumes a restore. Some attempts stop halfway, like a command that is
 // killed.
-func restoreOnce(ctx context.Context, s *rand.Rand, c *client.Client, b *Backup) error {
-	restore, err := c.Restore(ctx, b.id, max(b.newest, 1))
+func (a *actor) restoreOnce(ctx context.Context, s *rand.Rand, b *Backup) error {
+	restore, err := a.client().Restore(ctx, b.id, max(b.newest, 1))
 	if errors.Is(err, client.ErrRestored) {
 		return nil
 	}
@@ -304,7 +306,26 @@ func restoreOnce(ctx context.Context, s *rand.Rand, c *client.Client, b *Backup)
 	if err := restoreKeyspaces(ctx, restore, b); err != nil {
 		return err
 	}
+	if a.run.plan.Sharded() && a.run.cfg.DialGRPC != nil && s.IntN(3) == 0 {
+		a.finishOnePartition(ctx, s, b)
+		return errors.New("the restore was interrupted while it finished")
+	}
 	return restore.Finish(ctx)
+}
+
+// finishOnePartition sends only one of the requests of Restore.Finish, to each node.
+func (a *actor) finishOnePartition(ctx context.Context, s *rand.Rand, b *Backup) {
+	ctx, cancel := context.WithTimeout(ctx, a.config.AttemptTimeout)
+	defer cancel()
+	req := &kvpb.Request{
+		Kind: kvpb.RequestKind_RESTORE_END, Restore: b.id, VersionFloor: versions.Floor(max(b.newest, 1), time.Now()),
+		Partition: uint64(1 + s.IntN(a.run.plan.Sharding.Partitions)),
+	}
+	for node := 1; node <= a.run.plan.Nodes; node++ {
+		if conn, err := a.grpc.conn(node); err == nil {
+			_, _ = kvpb.NewKVClient(conn).Do(ctx, req) // The restore is resumed whatever the outcome.
+		}
+	}
 }
 
 // recordRestored starts the ledger and the history with the contents of a backup.

@@ -68,15 +68,19 @@ func everyCommand(s *rand.Rand, keys [2]string) [][]command {
 	return script
 }
 
-// everyEffect applies half of the commands to keys that have a number and a TTL, and reads the
-// whole state after each. In a random sequence, a later write usually hides a wrong effect before
-// anything has read it. A node has separate code for each way to send a command.
+// everyEffect applies each command to keys that have a TTL, and reads the whole state after it. In
+// a random sequence, a later write usually hides a wrong effect before anything has read it. A node
+// has separate code for each way to send a command. For half of the commands the keys have numbers,
+// and otherwise empty values, which are easily mistaken for missing ones.
 func everyEffect(s *rand.Rand, keys [2]string) (script [][]command) {
 	inScript := func(steps ...command) []command { return []command{evalSteps("EVAL", keys[:], catchErrors, steps)} }
 	ttl, commands := strconv.Itoa(shortTTL), allCommands(s, keys)
-	for _, i := range s.Perm(len(commands))[:len(commands)/2] {
-		c := commands[i]
-		script = append(script, inScript(command{"SETEX", keys[0], ttl, "7"}, command{"SETEX", keys[1], ttl, "8"}))
+	for n, i := range s.Perm(len(commands)) {
+		c, values := commands[i], [2]string{}
+		if n < len(commands)/2 {
+			values = [2]string{"7", "8"}
+		}
+		script = append(script, inScript(command{"SETEX", keys[0], ttl, values[0]}, command{"SETEX", keys[1], ttl, values[1]}))
 		script = append(script, plan.Pick(s, [][][]command{{{c}}, {inMulti(c)}, {{{"WATCH", keys[0]}}, inMulti(c)}, {inScript(c)}}...)...)
 		script = append(script, inScript(command{"MGET", keys[0], keys[1]}, command{"TTL", keys[0]}, command{"TTL", keys[1]}))
 	}

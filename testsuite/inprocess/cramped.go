@@ -45,7 +45,7 @@ func checkCramped(ctx context.Context, n *Node, from *Client) error {
 	if err := checkShares(ctx, n, from); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context, *Node, *Client) error{overtakeRange, interruptRangeDeletes} {
+	for _, step := range []func(context.Context, *Node, *Client) error{overtakeRange, interruptRangeDeletes, interruptRepeatedLocks} {
 		if err := persist(ctx, func(ctx context.Context) error { return step(ctx, n, from) }); err != nil {
 			return err
 		}
@@ -170,6 +170,40 @@ func interruptRangeDeletes(ctx context.Context, n *Node, from *Client) error {
 		}
 	}
 	return nil
+}
+
+// interruptRepeatedLocks lets the holder of a lock repeat its call, and cancel it between any two
+// steps. It must keep the lock (PLAIN-4).
+func interruptRepeatedLocks(ctx context.Context, n *Node, from *Client) error {
+	const calls = 24
+	conn, err := from.DialGRPC(n)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	store := storepb.NewStoreClient(conn)
+	granted, err := store.GrantLease(ctx, &storepb.GrantLeaseRequest{TtlMs: uint64(time.Hour.Milliseconds())})
+	if err != nil {
+		return err
+	}
+	req := &storepb.LockRequest{Name: "repeated/" + granted.Lease, Lease: granted.Lease}
+	first, err := store.Lock(ctx, req)
+	if err != nil {
+		return err
+	}
+	for range calls {
+		call, cancel := context.WithCancel(ctx)
+		time.AfterFunc(upTo(2*crampedDelay), cancel)
+		if _, err := store.Lock(call, req); err != nil {
+			n.cluster.run.Count("repeated calls of Lock that were canceled", 1)
+		}
+		sleep.For(ctx, 4*crampedDelay) // A node leaves a queue in the background.
+	}
+	holder, err := store.GetLock(ctx, &storepb.GetLockRequest{Name: req.Name})
+	if err == nil && holder.FencingToken != first.FencingToken {
+		n.violate(clients.OracleStore, "repeated-lock", "granted a lock with {%v}, but after canceled repetitions its holder is {%v}", first, holder)
+	}
+	return err
 }
 
 func notApplied(trailer metadata.MD) bool {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
@@ -32,6 +33,8 @@ const (
 	// roomyDisk is far from any shortage, and diskReserve is the least that a node accepts.
 	roomyDisk   = 4 << 30
 	diskReserve = 16 << 20
+	// A node needs a second to believe that more than half of its reserve is gone.
+	shortageSettles = 2 * time.Second
 	// Only bulk writes have keys with bulkPrefix.
 	bulkPrefix = "full/bulk/"
 )
@@ -56,8 +59,9 @@ func (d fullDisks) leaveFree(bytes uint64) {
 }
 
 func (d fullDisks) play(ctx context.Context) error {
-	// A node needs a second to believe that more than half of its reserve is gone.
-	const settle = 2 * time.Second
+	if err := d.fillOne(ctx); err != nil {
+		return err
+	}
 	critical := d.random.IntN(2) == 0
 	allowed := health.SmallGrowth
 	d.leaveFree(diskReserve - 1)
@@ -66,7 +70,7 @@ func (d fullDisks) play(ctx context.Context) error {
 		d.leaveFree(diskReserve/2 - 1)
 	}
 	d.mayRestart()
-	sleep.For(ctx, settle)
+	sleep.For(ctx, shortageSettles)
 	if err := d.requireWrites(ctx, allowed); err != nil {
 		return err
 	}
@@ -83,6 +87,33 @@ func (d fullDisks) play(ctx context.Context) error {
 		}
 	}
 	return d.requireAlarm(ctx, false)
+}
+
+// fillOne requires that a single full disk stops the puts to the partitions of its node, and to no
+// others, whichever partition coordinates them. Other nodes learn of the shortage and of moved
+// replicas by messages, so each result only has to be right eventually.
+func (d fullDisks) fillOne(ctx context.Context) error {
+	const transactions = 12
+	n := d.anyNode()
+	n.Disk.ReportUsage(diskReserve-1, roomyDisk)
+	for i := range transactions {
+		key := fmt.Sprint("full/one/", i)
+		erase := client.Item{Kind: client.KindDelete, Key: fmt.Append(nil, "full/absent/", i)}
+		// The partition with the most writes coordinates the transaction.
+		write := d.batch(erase, erase, client.Item{Kind: client.KindPut, Key: []byte(key)})
+		err := persist(ctx, func(ctx context.Context) error {
+			fits, err := write.fits(ctx)
+			if voters := d.votersOf(key); err == nil && n.Server() != nil && fits == slices.Contains(voters, uint64(n.Number)) {
+				return fmt.Errorf("only %v is full, and a put to a partition with the voters %v was accepted: %t", n, voters, fits)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		d.run.Count("writes beside one full disk checked", 1)
+	}
+	return nil
 }
 
 // spaceWrite is a write with the class that the manual gives it.
@@ -113,13 +144,16 @@ func (d fullDisks) writes() []spaceWrite {
 		{"SET with a TTL", health.BulkGrowth, d.redis("SET %s 1 PX 900000", bulk)},
 		{"SET NX", health.BulkGrowth, d.redis("SET %s 1 NX", bulk)},
 		{"SET NX with a TTL", health.SmallGrowth, d.redis("SET %s 1 NX PX 900000", other)},
-		{"a large SET NX with a TTL", health.BulkGrowth, d.redis("SET %s %s NX PX 900000", bulk, strings.Repeat("1", aboveLock))},
 		{"PEXPIRE", health.NoGrowth, d.redis("PEXPIRE %s 900000", other)},
 		{"a put to a keyspace", health.SmallGrowth, d.etcdWrite(etcdtest.Put, &etcdpb.PutRequest{Key: other})},
 		{"a new lease of a keyspace", health.SmallGrowth, d.etcdWrite(etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL})},
 		{"a deletion in a keyspace", health.NoGrowth, d.etcdWrite(etcdtest.DeleteRange, &etcdpb.DeleteRangeRequest{Key: other})},
 		{"a renewal in a keyspace", health.NoGrowth, d.etcdWrite(etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: 1})},
 		{"the put before a compaction", health.NoGrowth, d.etcdWrite(etcdtest.Put, &etcdpb.PutRequest{Key: []byte("compact_rev_key"), Value: []byte("7")})},
+	}
+	if d.run.Plan.Limits[limit.ValueBytes] == 0 { // Otherwise this value is invalid.
+		large := d.redis("SET %s %s NX PX 900000", bulk, strings.Repeat("1", aboveLock))
+		all = append(all, spaceWrite{"a large SET NX with a TTL", health.BulkGrowth, large})
 	}
 	if d.run.Variant.Tuning.MaxHeld == 0 { // Otherwise a node has less memory than this request.
 		large := &etcdpb.PutRequest{Key: bulk, Value: make([]byte, aboveSmallRequest)}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // operated is what the activities with full disks, a quota and a typo have in common.
@@ -28,11 +29,12 @@ type operated struct {
 	native *client.Client
 }
 
-// newOperated lets all nodes serve operatedKeyspace in a third of the runs, and returns nil in the
-// others.
+// newOperated lets all nodes serve operatedKeyspace in some runs, and returns nil in the others.
+// Clusters in which some nodes lack some partitions are rare, so it takes all of those.
 func newOperated(r *Run, name string) *operated {
 	o := &operated{run: r, random: r.Stream(name)}
-	if o.random.IntN(3) > 0 || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
+	spread := r.Plan.Sharded() && r.Plan.Nodes > r.Plan.Sharding.Replicas
+	if !spread && o.random.IntN(4) > 0 || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
 		return nil
 	}
 	r.Cluster.serveKeyspace(operatedKeyspace)
@@ -59,6 +61,16 @@ func (o *operated) anyNode() *Node {
 		return plan.Pick(o.random, members...)
 	}
 	return cmp.Or(o.run.Cluster.FirstLeader(), o.run.Cluster.Node(1))
+}
+
+// votersOf returns the voters of the partition of a key or a keyspace, or nil if they are unknown.
+func (o *operated) votersOf(key string) []uint64 {
+	partition, known := o.native.PartitionOf([]byte(key))
+	_, group := scenario.LeaderOf(o.run.Cluster.Statuses(), uint64(max(partition, 1)))
+	if !known {
+		return nil
+	}
+	return group.GetVoters()
 }
 
 // call makes one attempt of a call to the keyspace, through any node and protocol.

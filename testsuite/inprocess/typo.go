@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -23,8 +25,6 @@ type typo struct {
 	// settings has the server.Keyspace with which a node replaces the name of operatedKeyspace.
 	settings sync.Map
 }
-
-const mistypedKeyspace = "opreated"
 
 // typoKey exists in operatedKeyspace, and stands for a lock.
 var typoKey = []byte("held")
@@ -59,21 +59,42 @@ type typoStep struct {
 	confirmed bool
 	// forgets deletes the node's record of its keyspaces, so that it has to ask the cluster.
 	forgets bool
-	want    string
+	// unreachable has the nodes that are cut off for some time after the start.
+	unreachable []uint64
+	want        string
+}
+
+// mistype returns a wrong name. If possible, the node can use that keyspace without the returned
+// nodes, but not the right one.
+func (t *typo) mistype() (name string, unreachable []uint64) {
+	right := t.votersOf(operatedKeyspace)
+	for i := range 32 {
+		name = fmt.Sprint("opreated-", i)
+		wrong := t.votersOf(name)
+		unreachable = slices.DeleteFunc(slices.Clone(right), func(id uint64) bool {
+			return id == uint64(t.node.Number) || slices.Contains(wrong, id) && t.random.IntN(2) == 0
+		})
+		left := slices.DeleteFunc(slices.Clone(wrong), func(id uint64) bool { return slices.Contains(unreachable, id) })
+		if 2*len(unreachable) >= len(right) && 2*len(left) > len(wrong) {
+			return name, unreachable
+		}
+	}
+	return name, nil
 }
 
 func (t *typo) draw() []typoStep {
+	mistyped, unreachable := t.mistype()
 	// The second start shows that a refused name has left no trace that would justify it.
 	steps := []typoStep{
-		{name: mistypedKeyspace, forgets: t.random.IntN(2) == 0, want: portRefuses},
-		{name: mistypedKeyspace, forgets: t.random.IntN(3) == 0, want: portRefuses},
+		{name: mistyped, forgets: t.random.IntN(2) == 0 || len(unreachable) > 0, unreachable: unreachable, want: portRefuses},
+		{name: mistyped, forgets: t.random.IntN(3) == 0, want: portRefuses},
 	}
 	if t.random.IntN(2) == 0 {
 		return append(steps, typoStep{name: operatedKeyspace, want: portHasKey})
 	}
 	return append(steps[:1],
-		typoStep{name: mistypedKeyspace, confirmed: true, want: portHasAnother},
-		plan.Pick(t.random, typoStep{name: mistypedKeyspace, want: portHasAnother}, typoStep{name: operatedKeyspace, want: portRefuses}),
+		typoStep{name: mistyped, confirmed: true, want: portHasAnother},
+		plan.Pick(t.random, typoStep{name: mistyped, want: portHasAnother}, typoStep{name: operatedKeyspace, want: portRefuses}),
 		typoStep{name: operatedKeyspace, confirmed: true, want: portHasKey})
 }
 
@@ -86,6 +107,10 @@ func (t *typo) play(ctx context.Context) error {
 	if err := t.ports[n.Number-1:n.Number].insist(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: typoKey}, &etcdpb.Empty{}); err != nil {
 		return err
 	}
+	// The client needs the layout to tell the partitions of the names.
+	if err := persist(ctx, func(ctx context.Context) error { return errorOf(t.native.Layout(ctx)) }); err != nil {
+		return err
+	}
 	for _, step := range t.draw() {
 		t.run.Logf("RESTARTING %v with %+v", n, step)
 		n.Stop()
@@ -93,7 +118,7 @@ func (t *typo) play(ctx context.Context) error {
 			_ = n.Disk.Mount().Remove(path.Join(DataDir, datadir.KeyspacesFile)) // An earlier step may have deleted it.
 		}
 		t.settings.Store(n, server.Keyspace{Name: step.name, Address: n.keyspaceAddress(operatedKeyspace), Confirmed: step.confirmed})
-		if err := n.Start(); err != nil {
+		if err := t.start(ctx, step); err != nil {
 			return err
 		}
 		if err := persist(ctx, func(ctx context.Context) error { return t.check(ctx, step) }); err != nil {
@@ -102,6 +127,20 @@ func (t *typo) play(ctx context.Context) error {
 	}
 	t.run.Count("mistyped keyspaces refused", 1)
 	return nil
+}
+
+func (t *typo) start(ctx context.Context, step typoStep) error {
+	if len(step.unreachable) == 0 {
+		return t.node.Start()
+	}
+	block(t.run, true, func(from, to *Node) bool {
+		return slices.Contains(step.unreachable, uint64(from.Number)) || slices.Contains(step.unreachable, uint64(to.Number))
+	})
+	defer unblock(t.run)
+	err := t.node.Start()
+	// The node asks twice, and each time the request must time out.
+	sleep.For(ctx, 25*time.Second)
+	return err
 }
 
 // check returns an error until the port has shown its state.
