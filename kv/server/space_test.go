@@ -125,14 +125,17 @@ func (d *smallDisks) write(api string, size int) (accepted bool) {
 
 // fill writes until the cluster finds no more room, even after trimming its logs.
 func (d *smallDisks) fill() {
-	for rejections := 0; rejections < 8; {
+	for rejections := 0; rejections <= 8; {
+		// The last step is a rejection, since a compaction may make room during any pause.
+		if rejections > 0 {
+			time.Sleep(time.Second)
+		}
 		api := writeAPIs[d.random.IntN(2)*d.random.IntN(len(writeAPIs))] // mostly etcd
 		if d.write(api, 1+d.random.IntN(48<<10)) {
 			rejections = 0
 			continue
 		}
 		rejections++
-		time.Sleep(time.Second)
 	}
 }
 
@@ -325,6 +328,24 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 			require.True(t, d.write("client", 1))
 		})
 	}
+}
+
+// HEALTH-5. The writes take less time than passes between two polls of the disk.
+func TestABurstLeavesHalfOfTheReserve(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const reserve = smallDisk / 4
+		d := onSmallDisks(t, 1, 4, smallDisk)
+		// The disk is roomy for a moment, so that the next poll is far away.
+		d.disks[1].SetCapacity(2 * nearReserve)
+		time.Sleep(fastSpacePoll + time.Millisecond)
+		capacity := d.disks[1].Used() + reserve + reserve/4
+		d.disks[1].SetCapacity(capacity)
+		for written := 0; d.write("client", 32<<10); written += 32 << 10 {
+			require.Less(t, written, reserve/2)
+		}
+		time.Sleep(3 * time.Second)
+		require.Greater(t, capacity-d.disks[1].Used(), int64(reserve/2))
+	})
 }
 
 // HEALTH-6.

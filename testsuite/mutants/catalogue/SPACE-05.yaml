@@ -6,6 +6,8 @@ source: no system in particular
 testbed: in-process
 oracles: [liveness/full-disks]
 plan: PORT-09
+specification:
+  class: other-layer
 edits:
   - package: kv/node/front
     func: spaceCheck.blocker

@@ -4,7 +4,7 @@ origin: own
 source: Holdfast, where a paced writer in the test had hidden it
 directed:
   package: ./kv/server
-  run: TestFullDisksOnlyStopGrowth
+  run: TestABurstLeavesHalfOfTheReserve
 edits:
   - package: kv/server
     func: spaceWatch.measureNow
