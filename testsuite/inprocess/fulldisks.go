@@ -33,6 +33,10 @@ const (
 	// roomyDisk is far from any shortage, and diskReserve is the least that a node accepts.
 	roomyDisk   = 4 << 30
 	diskReserve = 16 << 20
+	// These keep their distance from the thresholds, because a node adds what its compactions will
+	// free, and subtracts what its memtables will take.
+	lowSpace      = diskReserve * 7 / 8
+	criticalSpace = diskReserve * 3 / 8
 	// A node needs a second to believe that more than half of its reserve is gone.
 	shortageSettles = 2 * time.Second
 	// Only bulk writes have keys with bulkPrefix.
@@ -64,10 +68,10 @@ func (d fullDisks) play(ctx context.Context) error {
 	}
 	critical := d.random.IntN(2) == 0
 	allowed := health.SmallGrowth
-	d.leaveFree(diskReserve - 1)
+	d.leaveFree(lowSpace)
 	if critical {
 		allowed = health.NoGrowth
-		d.leaveFree(diskReserve/2 - 1)
+		d.leaveFree(criticalSpace)
 	}
 	d.mayRestart()
 	sleep.For(ctx, shortageSettles)
@@ -95,7 +99,7 @@ func (d fullDisks) play(ctx context.Context) error {
 func (d fullDisks) fillOne(ctx context.Context) error {
 	const transactions = 12
 	n := d.anyNode()
-	n.Disk.ReportUsage(diskReserve-1, roomyDisk)
+	n.Disk.ReportUsage(lowSpace, roomyDisk)
 	for i := range transactions {
 		key := fmt.Sprint("full/one/", i)
 		erase := client.Item{Kind: client.KindDelete, Key: fmt.Append(nil, "full/absent/", i)}
