@@ -11,9 +11,11 @@ import (
 )
 
 const (
-	// One deletion in up to maxStride is sampled, or about one for each sampleBytes of large values.
-	maxStride   = 128
-	sampleBytes = 32 << 10
+	// In each round of the reclaimer, the first exactDeletions are all sampled. After that, one in up
+	// to maxStride is, or about one for each sampleBytes of large values.
+	exactDeletions = 1024
+	maxStride      = 128
+	sampleBytes    = 32 << 10
 	// maxSampleMemory bounds the samples, each of which takes sampleOverhead besides its key.
 	maxSampleMemory = 4 << 20
 	sampleOverhead  = 32
@@ -34,6 +36,8 @@ func sortSamples(samples []sample) {
 type garbageMap struct {
 	// Each deletion is sampled with a probability of one in skip+1.
 	skip atomic.Uint64
+	// sampled counts the deletions that were sampled in this round.
+	sampled atomic.Uint64
 
 	mu      sync.Mutex
 	samples []sample
@@ -110,6 +114,9 @@ func within(samples []sample, lo, hi []byte) []sample {
 func (p *Pebble) noteDelete(key []byte) {
 	g := &p.reclaimer.garbage
 	stride := g.skip.Load() + 1
+	if p.room.short.Load() { // Missing a few large values could keep the node full.
+		stride = 1
+	}
 	if rand.Uint64N(stride) != 0 {
 		return
 	}
@@ -118,8 +125,11 @@ func (p *Pebble) noteDelete(key []byte) {
 		return // It is only an estimate.
 	}
 	size := uint64(len(key) + len(value) + 1)
-	// The stride grows slowly, since large values are deleted together with small records.
-	g.skip.Store(min(stride, sampleBytes/size, maxStride-1))
+	if g.sampled.Add(1) > exactDeletions {
+		// The stride grows slowly, since large values are deleted together with small records.
+		g.skip.Store(min(stride, sampleBytes/size, maxStride-1))
+		sleep.Wake(p.reclaimer.wake) // The next round resets it.
+	}
 	p.noteGarbage(key, size*stride)
 }
 

@@ -76,6 +76,7 @@ func (p *Pebble) reclaimAll() {
 			sleep.Wake(r.wake)
 			continue
 		}
+		r.garbage.sampled.Store(0)
 		r.garbage.skip.Store(0)
 		// Only new deletions lead to another survey, since an open snapshot keeps its tombstones.
 		if p.reclaim() && r.deleted.Load()-surveyed >= p.minGarbage() {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -73,6 +74,38 @@ func TestAnIdleEngineReturnsTheSpaceOfDeletedData(t *testing.T) {
 				require.Less(t, disk.Used(), before*3/4, "%s, restart: %v", name, restart)
 			})
 		}
+	}
+}
+
+// STO-8. Only some deletions are sampled, but many small ones must not hide a few large ones.
+func TestSmallDeletionsDoNotHideLargeOnes(t *testing.T) {
+	for _, short := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := memfs.NewDisk(1)
+			e := openPebble(t, disk.Mount(), dataDir, storage.PebbleOptions{NoWriteStalls: true})
+			defer e.Close()
+			e.SetShort(short)
+			value := make([]byte, 2<<20)
+			_, _ = rand.NewChaCha8([32]byte{1}).Read(value)
+			apply(t, e, func(b env.Batch) { b.Set(largeKey(0), value) })
+			require.NoError(t, e.Flush())
+			time.Sleep(time.Minute)
+			apply(t, e, func(b env.Batch) {
+				for n := range 10_000 {
+					b.Delete(fmt.Append(nil, "small/", n))
+				}
+			})
+			if !short { // Only a node that is short of space looks at each deletion of a burst.
+				time.Sleep(10 * time.Second)
+			}
+			apply(t, e, func(b env.Batch) {
+				for n := 500; n >= 0; n-- {
+					b.Delete(largeKey(n))
+				}
+			})
+			time.Sleep(time.Minute)
+			assert.Less(t, disk.Used(), int64(len(value)/2), "short: %v", short)
+		})
 	}
 }
 
