@@ -173,5 +173,6 @@ func (s *Space) majorityHasMargin(voters []env.NodeID) bool {
 }
 
 func (s *Space) problem() *kvpb.NodeProblem {
-	return DiskFull.Problem("the disk has %d MiB left, and writes that add data are rejected until it has %d MiB", s.free>>20, s.resumeAt()>>20)
+	needed := (s.resumeAt() + 1<<20 - 1) >> 20
+	return DiskFull.Problem("the disk has %d MiB left, and writes that add data are rejected until it has %d MiB", s.free>>20, needed)
 }
