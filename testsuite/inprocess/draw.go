@@ -109,6 +109,9 @@ type Variant struct {
 	ShortRedisTimeout bool
 	// EtcdCrowd adds a keyspace with concurrent clients.
 	EtcdCrowd bool
+	// Operated lets the run draw a typo, a quota, and full disks, for which its nodes get the least
+	// disk reserve.
+	Operated bool
 	// OwnClientDelay bounds the random delays between a node and its own client.
 	OwnClientDelay time.Duration
 	// Tuning has the size of the memtables, and the bounds of the transport and of clients'
@@ -142,6 +145,7 @@ func DrawVariant(seed uint64) Variant {
 	v.ShortRedisTimeout = s.IntN(3) == 0
 	t.RedisAtOnce = plan.Pick(s, 0, 0, 2, 5)
 	v.EtcdCrowd = s.IntN(2) == 0
+	v.Operated = true
 	v.OwnClientDelay = plan.Pick(s, 0, 0, 300*time.Microsecond, 3*time.Millisecond)
 	t.Etcd.Memory = plan.Pick[int64](s, 0, 0, 0, 256<<10)
 	t.Etcd.Page = plan.Pick[uint32](s, 0, 1, 2, 3)

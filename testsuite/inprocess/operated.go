@@ -34,7 +34,8 @@ type operated struct {
 func newOperated(r *Run, name string) *operated {
 	o := &operated{run: r, random: r.Stream(name)}
 	spread := r.Plan.Sharded() && r.Plan.Nodes > r.Plan.Sharding.Replicas
-	if !spread && o.random.IntN(4) > 0 || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
+	drawn := r.Variant.Operated && (spread || o.random.IntN(4) == 0)
+	if !drawn || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
 		return nil
 	}
 	r.Cluster.serveKeyspace(operatedKeyspace)

@@ -3,6 +3,7 @@ package inprocess
 import (
 	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -207,11 +208,17 @@ func (l *loadTrial) plan() *plan.Plan {
 	return p
 }
 
+var trialReserve = flag.Int64("reserve", 0, "the disk reserve of the nodes of load trials in MiB, up to 2048; by default they have none")
+
 func (l *loadTrial) prepare(r *Run) *Activity {
 	l.run = r
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
 		cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: loadedKeyspace, Address: loadedKeyspaceAddress(n)})
 		cfg.RedisTimeout = l.timeout
+		if *trialReserve > 0 {
+			n.Disk.ReportUsage(roomyDisk, roomyDisk)
+			cfg.DiskReserve = *trialReserve << 20
+		}
 		cfg.Tuning.MemTableBytes = 4 << 20
 	})
 	// Healing waits for the trial, which begins when the plan's own attack is over.
