@@ -218,6 +218,10 @@ func TestTornTailOfTheLogIsCutOff(t *testing.T) {
 		})
 		mark := len(c.whole(t, victim))
 		require.NoError(t, c.Start(ctx, victim), name)
+		// A node answers before it has logged its start.
+		require.NoError(t, await(ctx, "the start to be logged", func() (bool, error) {
+			return strings.Contains(c.whole(t, victim)[mark:], "torn_bytes="), nil
+		}))
 		require.Regexp(t, `node is serving.* torn_bytes=[1-9]`, c.whole(t, victim)[mark:], name)
 		require.NoError(t, l.FirstWrite(ctx))
 		require.NoError(t, c.CaughtUp(ctx))
