@@ -164,8 +164,7 @@ func TestDamageInTheMiddleOfTheLogHealsAndLosesNothing(t *testing.T) {
 		before := files(t, filepath.Join(c.Data(victim), "wal"))
 		require.NoError(t, l.FirstWrite(ctx))
 
-		require.NoError(t, c.Start(ctx, victim))
-		log := c.whole(t, victim)
+		log := c.logOfStart(ctx, t, victim)
 		for _, say := range []string{"the log is damaged", path, fmt.Sprintf("at offset %d:", damaged.offset)} {
 			require.Contains(t, log, say)
 		}
@@ -216,17 +215,24 @@ func TestTornTailOfTheLogIsCutOff(t *testing.T) {
 			require.Zero(t, binary.LittleEndian.Uint64(b[end:]), "the log must end there")
 			return tear(b, end, last)
 		})
-		mark := len(c.whole(t, victim))
-		require.NoError(t, c.Start(ctx, victim), name)
-		// A node answers before it has logged its start.
-		require.NoError(t, await(ctx, "the start to be logged", func() (bool, error) {
-			return strings.Contains(c.whole(t, victim)[mark:], "torn_bytes="), nil
-		}))
-		require.Regexp(t, `node is serving.* torn_bytes=[1-9]`, c.whole(t, victim)[mark:], name)
+		require.Regexp(t, `node is serving.* torn_bytes=[1-9]`, c.logOfStart(ctx, t, victim), name)
 		require.NoError(t, l.FirstWrite(ctx))
 		require.NoError(t, c.CaughtUp(ctx))
 	}
 	requireNothingLost(ctx, t, c, l)
+}
+
+// logOfStart starts a node, and returns what it has logged since. It waits for the last line of the
+// start, because a node may answer before that is written.
+func (c *Cluster) logOfStart(ctx context.Context, t *testing.T, id uint64) (log string) {
+	t.Helper()
+	mark := len(c.whole(t, id))
+	require.NoError(t, c.Start(ctx, id))
+	require.NoError(t, await(ctx, "the start to be logged", func() (bool, error) {
+		log = c.whole(t, id)[mark:]
+		return strings.Contains(log, "torn_bytes="), nil
+	}))
+	return log
 }
 
 // whole is all of a node's log.
