@@ -40,14 +40,24 @@ func (l *loadTrial) burst() error {
 	return errors.Join(burst.require("in the burst", 100), beside.require("beside the burst", 100), l.requireIsolation(terms))
 }
 
-// overload offers three times the capacity, of which the cluster must keep using 70 % well.
+// overload offers three times the capacity, of which the cluster must keep using 70 % well. That
+// must also hold beside a few patient callers, such as the node itself.
 func (l *loadTrial) overload() error {
 	terms := l.terms()
 	l.offerFor(2*l.timeout, 300) // until the queues are full
 	overloaded := l.offerFor(6*time.Second, 300)
+	l.mixedTimeouts.Store(true)
+	mixed := l.offerFor(6*time.Second, 300)
+	l.mixedTimeouts.Store(false)
 	l.offerFor(l.timeout, 300)
 	reported := l.requireReport()
-	return errors.Join(l.requireRecovery(), overloaded.require("at three times the capacity", 70/3), l.requireIsolation(terms), reported)
+	return errors.Join(
+		l.requireRecovery(),
+		overloaded.require("at three times the capacity", 70/3),
+		mixed.require("in an overload with mixed timeouts", 70/3),
+		l.requireIsolation(terms),
+		reported,
+	)
 }
 
 // requireReport requires that a node says that it is overloaded. The Go client may shed the excess

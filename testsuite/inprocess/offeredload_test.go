@@ -17,6 +17,8 @@ type offeredLoad struct {
 	keys int64
 	// reading makes the calls gets instead of puts.
 	reading bool
+	// mixedTimeouts gives a few calls a much longer timeout.
+	mixedTimeouts atomic.Bool
 	// perCall is the inverse of the measured capacity.
 	perCall time.Duration
 	calls   atomic.Int64
@@ -38,9 +40,14 @@ func (l *offeredLoad) measure() {
 }
 
 func (l *offeredLoad) call(c *loadedCalls) {
-	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
+	n := l.calls.Add(1)
+	timeout := l.timeout
+	if l.mixedTimeouts.Load() && n%61 == 0 { // a prime, so that these calls use all keys
+		timeout *= 4
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	key := fmt.Appendf(nil, "load/%d", l.calls.Add(1)%l.keys)
+	key := fmt.Appendf(nil, "load/%d", n%l.keys)
 	var err error
 	if l.reading {
 		err = l.front.get(ctx, key)

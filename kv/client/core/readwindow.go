@@ -65,11 +65,12 @@ func (w *readWindow) add(o *op) {
 	w.sent = append(w.sent, sentRead{id: o.cur.id, at: o.cur.sent, timeout: o.giveUpAt().Sub(o.submitted), depth: w.depth() + 1})
 }
 
-// observe is called for each response of the endpoint.
-func (w *readWindow) observe(now env.Instant, resp *kvpb.Response) {
+// observe is called for each response of the endpoint. shedding says whether calls have recently
+// expired.
+func (w *readWindow) observe(now env.Instant, resp *kvpb.Response, shedding bool) {
 	for w.depth() > 0 && w.sent[w.first].id <= resp.Id {
 		if read := &w.sent[w.first]; read.id == resp.Id && resp.Code == kvpb.Code_OK {
-			w.adapt(now, read, resp)
+			w.adapt(now, read, resp, shedding)
 		}
 		w.first++
 	}
@@ -79,7 +80,7 @@ func (w *readWindow) observe(now env.Instant, resp *kvpb.Response) {
 }
 
 // adapt sets the limit to the number of reads that complete within the target latency.
-func (w *readWindow) adapt(now env.Instant, read *sentRead, resp *kvpb.Response) {
+func (w *readWindow) adapt(now env.Instant, read *sentRead, resp *kvpb.Response, shedding bool) {
 	latency := now.Sub(read.at)
 	if read.depth <= minReads || latency < w.floor.Value() {
 		w.floor.Add(now, latency)
@@ -90,7 +91,13 @@ func (w *readWindow) adapt(now env.Instant, read *sentRead, resp *kvpb.Response)
 	if w.limit == 0 && !queued {
 		return
 	}
-	if limit := max(flow.Scale(read.depth, latency, target), minReads); queued || limit > w.limit {
+	limit := max(flow.Scale(read.depth, latency, target), minReads)
+	if shedding && w.limit > 0 {
+		// The limit must grow in steps. One read with a long timeout would otherwise admit a crowd
+		// of reads with short ones, whose responses would all be late.
+		limit = min(limit, w.limit+1)
+	}
+	if queued || limit > w.limit {
 		w.limit = limit
 		w.probeEvery = min(responsesPerProbe*target/time.Duration(limit), target)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -54,6 +55,23 @@ func TestOvertakenReadsLeaveTheWindow(t *testing.T) {
 	s.put()
 	s.ok(s.next())
 	require.Equal(t, kvpb.RequestKind_READ, s.next().Request.Kind)
+}
+
+// CORE-45: under overload, the target of a patient read is not that of the reads behind it.
+func TestPatientReadOpensTheWindowByOneStep(t *testing.T) {
+	const limit, latency = 10, time.Second
+	w := readWindow{limit: limit}
+	w.floor.Add(0, latency/limit)
+	resp := &kvpb.Response{Results: []*kvpb.OpResult{{Value: make([]byte, bulkyBytes)}}}
+	now := env.Instant(0).Add(latency)
+	patient := &sentRead{timeout: time.Minute, depth: limit}
+
+	w.adapt(now, patient, resp, true)
+	require.Equal(t, limit+1, w.limit)
+	w.adapt(now, &sentRead{timeout: 3 * latency, depth: limit}, resp, true)
+	require.Equal(t, limit, w.limit)
+	w.adapt(now, patient, resp, false)
+	require.Equal(t, 15, w.limit, "without an overload, the window opens at once")
 }
 
 func TestWaitingReadsLeaveABrokenConnection(t *testing.T) {

@@ -15,7 +15,7 @@ func (c *Core) Response(now env.Instant, ep int, resp *kvpb.Response) {
 	}
 	c.endpoints.noteResponse(now, ep, resp.Node)
 	reads := c.readWindowOf(ep)
-	reads.observe(now, resp)
+	reads.observe(now, resp, c.shedder.Shedding(now))
 	if reads.waiting.n > 0 {
 		defer c.advance(now) // even a response that is ignored makes room
 	}
