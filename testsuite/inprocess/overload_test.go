@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -189,6 +190,9 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 }
 
 func (l *loadTrial) requirePass(t *testing.T) {
+	// A sync.Pool keeps a finished cluster and its disks alive for one collection. Left alone, each
+	// collection would find more such clusters, and postpone the next one further.
+	runtime.GC()
 	t.Logf("%+v", l.loadSettings)
 	l.value = bytes.Repeat([]byte{'v'}, l.valueBytes)
 	requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
