@@ -85,6 +85,12 @@ func (l *loadTrial) recoverFromReads() error {
 	return l.requireRecovery()
 }
 
+// flood offers two timeouts' worth of calls at once. Half of them could meet their deadlines, and
+// half of those must.
+func (l *loadTrial) flood() error {
+	return l.offer(int(2*l.timeout/l.perCall), 0).require("in the flood", 25)
+}
+
 // slowMachines makes each sync or each round trip take up to a quarter of the timeout. A write
 // waits for two of them. The cluster must keep serving, and it must be possible to take a backup.
 func (l *loadTrial) slowMachines() error {

@@ -89,6 +89,18 @@ func TestResponsesOnSlowClientLinks(t *testing.T) {
 	}
 }
 
+// Goal: when more responses are ready than a link can carry in time, the first ones do not wait for
+// the rest. The stream between two nodes is the same for all front ends.
+func TestFloodOfReadsIsPartlyServed(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
+		l := drawLoadTrial(seed, "reads", "etcd")
+		l.valueBytes = 8 << 10 // a batch of responses then takes at most a third of a second
+		l.disturb = (*loadTrial).flood
+		l.requirePass(t)
+	}
+}
+
 // Goal: the requirements that Holdfast does not meet yet can be run. About a third of these trials
 // fail, for the reasons in testsuite/testdata/failing/README.md.
 func TestKnownFailures(t *testing.T) {

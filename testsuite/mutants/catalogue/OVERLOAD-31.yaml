@@ -1,11 +1,12 @@
+# About two runs in five find it, since the scheduler decides which responses share a batch.
 id: OVERLOAD-31
 title: a batch of responses is so large that its node seems silent on a slow link
 origin: own
 source: "Holdfast c365d486"
 directed:
   package: ./testsuite/inprocess
-  run: TestLoadTrials/reads
-  runs: 5
+  run: TestFloodOfReadsIsPartlyServed
+  runs: 25
 edits:
   - package: kv/grpcio
     func: NewKV
