@@ -46,11 +46,13 @@ func (l *loadTrial) overload() error {
 	terms := l.terms()
 	l.offerFor(2*l.timeout, 300) // until the queues are full
 	overloaded := l.offerFor(6*time.Second, 300)
+	l.offerFor(l.timeout, 300)
+	reported := l.requireReport()
+
 	l.mixedTimeouts.Store(true)
 	mixed := l.offerFor(6*time.Second, 300)
 	l.mixedTimeouts.Store(false)
 	l.offerFor(l.timeout, 300)
-	reported := l.requireReport()
 	return errors.Join(
 		l.requireRecovery(),
 		overloaded.require("at three times the capacity", 70/3),
