@@ -119,7 +119,7 @@ func readCall(check permissions) service.Call {
 // also returns the reply.
 func (c *call) execute(ctx context.Context, how service.Call, request proto.Message, forwarded bool) (r reply, err error) {
 	op, err := operation(c.name, request)
-	if err != nil || len(op.Value) > keyspace.MaxRequest {
+	if err != nil || len(op.Value) > keyspace.DefaultRequest {
 		return r, errTooLarge
 	}
 	how.Bytes = 2 * len(op.Value) // the client copies the request

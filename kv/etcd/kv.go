@@ -15,7 +15,7 @@ import (
 
 // apply executes a put, a deletion or a transaction.
 func (c *call) apply(ctx context.Context, op *etcdpb.RequestOp) (*etcdpb.ResponseOp, *etcdpb.ResponseHeader, error) {
-	err := failureError(keyspace.Check(op))
+	err := failureError(keyspace.Check(op, keyspace.DefaultTxnOps))
 	if err == nil {
 		err = c.checkLeases(ctx, auth.Write, leasesOf(nil, op)...)
 	}
@@ -94,7 +94,7 @@ func (c *call) readRange(ctx context.Context, req *etcdpb.RangeRequest, afterPag
 }
 
 func checkRange(req *etcdpb.RangeRequest) error {
-	return failureError(keyspace.Check(&etcdpb.RequestOp{RequestRange: req}))
+	return failureError(keyspace.Check(&etcdpb.RequestOp{RequestRange: req}, 0))
 }
 
 func (c *call) rangeKeys(ctx context.Context, req *etcdpb.RangeRequest) (*etcdpb.RangeResponse, error) {

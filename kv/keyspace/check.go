@@ -12,14 +12,23 @@ import (
 const (
 	// MaxName and MaxKey bound the name of a keyspace, and a key.
 	MaxName, MaxKey = 63, 4 << 10
-	// MaxRequest bounds the encoding of a client's request, as etcd does by default. MaxCommand
-	// leaves room for what surrounds it.
-	MaxRequest, MaxCommand = 1536 << 10, MaxRequest + 64<<10
+	// MaxRequest bounds the encoding of a client's request, and MaxTxnOps the operations of a
+	// transaction. A node may accept less, but replicas never consult its settings. Limits.Result
+	// lets a transaction both compare and replace the largest value.
+	MaxRequest = 16 << 20
+	MaxTxnOps  = 1 << 16
+	// DefaultRequest and DefaultTxnOps are etcd's defaults, and the bounds below
+	// feature.LevelQuotas.
+	DefaultRequest = 1536 << 10
+	DefaultTxnOps  = 128
+	// MaxCommand leaves room for what surrounds a request. PortableCommand is the bound below
+	// feature.LevelQuotas.
+	MaxCommand      = MaxRequest + 64<<10
+	PortableCommand = DefaultRequest + 64<<10
 	// MaxRenewals bounds the leases that one command renews.
 	MaxRenewals = 1024
-	// maxTxnOps is etcd's default limit on the operations of a transaction. maxNesting bounds the
-	// levels of nested transactions.
-	maxTxnOps, maxNesting = 128, 15
+	// maxNesting bounds the levels of nested transactions.
+	maxNesting = 15
 	// A page ends after about pageRecords records, or pageBytes of keys and values.
 	pageRecords, pageBytes = 8192, 1 << 20
 	// historyPageBytes is the size of the changes that a page may pass over.
@@ -89,8 +98,9 @@ func ReadOnly(txn *etcdpb.TxnRequest) bool {
 	return !slices.ContainsFunc(txn.Success, writes) && !slices.ContainsFunc(txn.Failure, writes)
 }
 
-// Check returns why an operation is invalid whatever the state, or SUCCESS.
-func Check(op *etcdpb.RequestOp) etcdpb.Failure {
+// Check returns why an operation is invalid whatever the state, or SUCCESS. As in etcd, each list
+// of a transaction may have maxTxnOps entries, less those of the transactions around it.
+func Check(op *etcdpb.RequestOp, maxTxnOps int) etcdpb.Failure {
 	if f := checkOp(op, maxTxnOps, maxNesting); f != etcdpb.Failure_SUCCESS || op.RequestTxn == nil {
 		return f
 	}

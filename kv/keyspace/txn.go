@@ -28,7 +28,11 @@ func (k *space) begin() *txn { return &txn{space: k, base: k.revision} }
 
 // execute executes a put, a deletion or a transaction.
 func (k *space) execute(op *etcdpb.RequestOp) (*etcdpb.ResponseOp, error) {
-	if f := Check(op); f != etcdpb.Failure_SUCCESS {
+	maxOps := DefaultTxnOps
+	if k.upgraded {
+		maxOps = MaxTxnOps
+	}
+	if f := Check(op, maxOps); f != etcdpb.Failure_SUCCESS {
 		return nil, failure(f)
 	}
 	t := k.begin()

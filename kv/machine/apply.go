@@ -160,6 +160,8 @@ func (m *Machine) dispatch(c *Command, res *Result) error {
 	switch {
 	case m.limits.Check(c) != nil, !m.limits.allowsOpCount(c, m.Level()):
 		res.Status = StatusInvalid
+	case spec.keyspace && c.Keyspace.Level() > m.Level():
+		res.Status = StatusInvalid // Older releases decode the command, and reject it for its size.
 	case m.Restoring() && !spec.duringRestore:
 		res.Status = StatusRestoring
 	default:

@@ -127,6 +127,14 @@ func (p *KeyspacePart) Check() error {
 	return keyspace.CheckName(string(p.Name))
 }
 
+// Level returns the lowest feature level that allows a request of this size.
+func (p *KeyspacePart) Level() uint64 {
+	if len(p.Request) > keyspace.PortableCommand {
+		return feature.LevelQuotas
+	}
+	return feature.LevelKeyspaces
+}
+
 // KeyspaceRevisions returns a number that changes whenever the revision of a keyspace does.
 func (m *Machine) KeyspaceRevisions() uint64 { return m.keyspaces.Revisions() }
 

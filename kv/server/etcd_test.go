@@ -162,10 +162,10 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 		}
 		requireStatus(t, call(etcdtest.Put, putRequest("", "")), codes.InvalidArgument, "etcdserver: key is not provided")
 		requireStatus(t, call(etcdtest.Put, putRequest(strings.Repeat("k", keyspace.MaxKey+1), "")), codes.InvalidArgument, "4096 bytes")
-		for _, size := range []int{keyspace.MaxRequest, 5 << 20} {
+		for _, size := range []int{keyspace.DefaultRequest, 5 << 20} {
 			err := call(etcdtest.Put, putRequest("k", strings.Repeat("v", size)))
 			// An HTTP server may close the connection of a client that is still sending.
-			if !json || size == keyspace.MaxRequest || status.Code(err) != codes.Unavailable {
+			if !json || size == keyspace.DefaultRequest || status.Code(err) != codes.Unavailable {
 				requireStatus(t, err, codes.InvalidArgument, "etcdserver: request is too large")
 			}
 		}
@@ -194,7 +194,7 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 	code, text := post(`{"key":"aw==","future":[1]}`, "")
 	require.Equal(t, http.StatusOK, code)
 	require.Contains(t, text, `"revision":"2"`)
-	largest := putRequest("k", strings.Repeat("v", keyspace.MaxRequest-32))
+	largest := putRequest("k", strings.Repeat("v", keyspace.DefaultRequest-32))
 	largest.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), make([]byte, 100)))
 	a.JSON = false
 	etcdPut(t, a, largest)

@@ -34,6 +34,9 @@ func keyspaceRequires(req *kvpb.Request) requirement {
 	if keyspace.ChangesSettings(keyspacePartOf(req).Request) {
 		return requirement{feature.LevelQuotas, "a quota or a retention time"}
 	}
+	if level := keyspacePartOf(req).Level(); level > keyspaceRequirement.level {
+		return requirement{level, "a request of more than 1.5 MiB to a keyspace"}
+	}
 	return keyspaceRequirement
 }
 
