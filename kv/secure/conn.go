@@ -153,7 +153,7 @@ func (c *Credentials) reviewConns() {
 	o.mu.Unlock()
 	for k, reason := range closing {
 		level := slog.LevelInfo
-		if l.identity.Role != Node {
+		if l.identity.Role != Node && !c.foreign {
 			level = slog.LevelDebug // a client connects again, and reports an error if that fails
 		}
 		c.log.Log(context.Background(), level, "closing a connection", "address", k.RemoteAddr().String(), "reason", reason)

@@ -19,7 +19,9 @@ type Credentials struct {
 	// tokenFile is set for a client that has a token instead of a certificate.
 	tokenFile string
 	tokens    tokenCache
-	log       *slog.Logger
+	// foreign is set by LoadForeign.
+	foreign bool
+	log     *slog.Logger
 
 	loaded atomic.Pointer[loaded]
 	// handshakeSlots has an element for each handshake that is using a CPU.
@@ -48,8 +50,13 @@ type loaded struct {
 func Load(dir string, log *slog.Logger) (*Credentials, error) { return load(dir, "", log) }
 
 func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
-	log = cmp.Or(log, slog.Default())
-	c := &Credentials{dir: dir, tokenFile: tokenFile, log: log, handshakeSlots: make(chan struct{}, maxConcurrentHandshakes())}
+	return (&Credentials{dir: dir, tokenFile: tokenFile}).start(log)
+}
+
+// start reads the files for the first time.
+func (c *Credentials) start(log *slog.Logger) (*Credentials, error) {
+	c.log = cmp.Or(log, slog.Default())
+	c.handshakeSlots = make(chan struct{}, maxConcurrentHandshakes())
 	c.reloader.lock = make(chan struct{}, 1)
 	f, err := c.readFiles()
 	if err != nil {
@@ -65,8 +72,9 @@ func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(filepath.Join(dir, CAKeyFile)); err == nil {
-		return nil, fmt.Errorf("%s has the key of the CA (%s), which can issue certificates for everybody: keep it on another machine", dir, CAKeyFile)
+	// kubeadm keeps the key of its CA next to the certificates.
+	if _, err := os.Stat(filepath.Join(c.dir, CAKeyFile)); err == nil && !c.foreign {
+		return nil, fmt.Errorf("%s has the key of the CA (%s), which can issue certificates for everybody: keep it on another machine", c.dir, CAKeyFile)
 	}
 	c.loaded.Store(l)
 	return c, nil
@@ -85,7 +93,12 @@ func (c *Credentials) Validity() Validity { return c.loaded.Load().validity }
 // TrustedCAs returns the CAs that are trusted now.
 func (c *Credentials) TrustedCAs() *Bundle { return c.loaded.Load().cas }
 
-func (c *Credentials) readFiles() (files, error) { return readFiles(c.dir, c.tokenFile != "") }
+func (c *Credentials) readFiles() (files, error) {
+	if c.foreign {
+		return readForeignFiles(c.dir)
+	}
+	return readFiles(c.dir, c.tokenFile != "")
+}
 
 // parse checks that the files belong together, regardless of the time.
 func (c *Credentials) parse(f files) (l *loaded, err error) {
@@ -96,6 +109,12 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 	if c.tokenFile != "" {
 		l.token, l.identity.Cluster, err = c.tokens.load(c.tokenFile)
 		return l, err
+	}
+	if c.foreign {
+		if err := l.parseForeign(); err != nil {
+			return nil, fmt.Errorf("the certificate in %s: %w", c.dir, err)
+		}
+		return l, nil
 	}
 	path := filepath.Join(c.dir, CertificateFile)
 	if l.chain, err = ParseCertificates([]byte(f.certificate)); err != nil {
@@ -138,6 +157,9 @@ func (l *loaded) check(now time.Time) error {
 		return nil
 	}
 	if err := l.validity.Check(now); err != nil {
+		if l.identity == (Identity{}) {
+			return fmt.Errorf("the certificate: %w", err)
+		}
 		return fmt.Errorf("the certificate of %s: %w", l.identity, err)
 	}
 	return nil

@@ -23,4 +23,6 @@
 //	       node. A handshake that waits for its client occupies none.
 //	SEC-6  A certificate is valid while all certificates of its chain are. If its own lifetime
 //	       extends beyond its CA's, it expires with the CA.
+//	SEC-7  A certificate that foreign credentials accept has a common name, but no identity in the
+//	       cluster, whatever its URIs say. Such credentials may also change to an unrelated CA.
 package secure

@@ -14,6 +14,12 @@ import (
 // protocols are offered in each handshake: gRPC runs over HTTP/2.
 var protocols = []string{"h2"}
 
+// cipherSuites are those of TLS 1.2 that HTTP/2 allows.
+var cipherSuites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+	tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
 // Client describes the other end of an accepted connection.
 type Client struct {
 	Identity
@@ -22,6 +28,8 @@ type Client struct {
 	Problem string
 	// NoCertificate is set if the client presented no certificate. It may still have a token.
 	NoCertificate bool
+	// CommonName takes the place of Identity if the credentials are from LoadForeign.
+	CommonName string
 }
 
 // ServerHandshake performs the TLS handshake of an accepted connection (SEC-2). The deadline of raw
@@ -33,7 +41,10 @@ func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
 // ServerHandshakeFor is like ServerHandshake, for a port that serves the given application
 // protocols, in the order of its preference. nil stands for gRPC alone.
 func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Conn, Client, error) {
+	// Only the ports of keyspaces name their protocols. Some of etcd's clients have no TLS 1.3.
+	minVersion := uint16(tls.VersionTLS12)
 	if offered == nil {
+		minVersion = tls.VersionTLS13
 		offered = protocols
 	}
 	c.handshakeSlots <- struct{}{}
@@ -43,7 +54,7 @@ func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Co
 	}
 	l := c.loaded.Load()
 	conn := tls.Server(&handshakeConn{Conn: raw, handshakeSlots: c.handshakeSlots}, &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: offered, Certificates: []tls.Certificate{l.certificate},
+		MinVersion: minVersion, CipherSuites: cipherSuites, NextProtos: offered, Certificates: []tls.Certificate{l.certificate},
 		// The certificate is verified afterwards, because a client that is rejected during the
 		// handshake only sees a broken connection.
 		ClientAuth: tls.RequestClientCert,
@@ -56,6 +67,9 @@ func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Co
 	}
 	conn.NetConn().(*handshakeConn).handshakeSlots = nil
 	chain := conn.ConnectionState().PeerCertificates
+	if len(chain) == 0 && c.foreign {
+		return conn, Client{NoCertificate: true, Problem: "this port needs a client certificate from a CA in its --etcd-tls-dir"}, nil
+	}
 	if len(chain) == 0 {
 		return conn, Client{NoCertificate: true, Problem: "this cluster needs a certificate or a token: set --tls-dir to a directory that `holdfast certs create` made"}, nil
 	}
@@ -71,7 +85,9 @@ func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Co
 		}
 	}
 	client := Client{Problem: "this caller " + why}
-	if why == "" {
+	if c.foreign {
+		client = foreignClient(l, chain, why == "")
+	} else if why == "" {
 		client = clientOf(l, chain[0])
 	}
 	return c.track(l, conn, x509.ExtKeyUsageClientAuth, peer), client, nil

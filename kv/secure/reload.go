@@ -131,7 +131,8 @@ func (c *Credentials) successor(current *loaded, f files) (*loaded, error) {
 	if err := next.check(now); err != nil {
 		return nil, err
 	}
-	if current.check(now) == nil && !related(current, next, now) {
+	// A foreign CA cannot split the cluster, and whoever replaces it wants its clients locked out.
+	if !c.foreign && current.check(now) == nil && !related(current, next, now) {
 		return next, errUnrelated
 	}
 	return next, nil
