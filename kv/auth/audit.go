@@ -3,17 +3,21 @@ package auth
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
+
+// maxSeen bounds the identities that the log remembers. The CA of a keyspace can issue any number.
+const maxSeen = 1 << 16
 
 // auditLog writes the audit log (ACCESS-6). Operators filter on its messages and fields, so they
 // must not change.
 type auditLog struct {
 	log   *slog.Logger
 	count func(Reason)
-	// seen are the identities that have connected. Only operators can create identities, which
-	// bounds their number.
+	// seen are the identities that have connected, and added counts them.
 	seen  sync.Map
+	added atomic.Uint64
 	lines rateLimit[[2]string]
 }
 
@@ -21,6 +25,9 @@ type auditLog struct {
 func (a *auditLog) connected(who *Principal, address string) {
 	if _, seen := a.seen.LoadOrStore(who.Identity, true); !seen {
 		a.log.Info("new caller", "caller", who.String(), "address", address)
+		if a.added.Add(1)%maxSeen == 0 {
+			a.seen.Clear()
+		}
 	}
 }
 

@@ -17,6 +17,8 @@ type Principal struct {
 	// secretHash is the hash of the token or password that the client presented, which the user
 	// must still have. It is empty for a client that presented a certificate.
 	secretHash string
+	// realm is set for a client at the port of a keyspace.
+	realm *Realm
 }
 
 func principalOf(u *users.User, secretHash string) *Principal {
@@ -49,15 +51,12 @@ func (g *Guard) authenticate(c Credentials) (*Principal, error) {
 
 // checkToken returns the owner of a token.
 func (g *Guard) checkToken(token string) (*Principal, error) {
-	index := g.index.Load()
-	if index == nil {
-		return nil, ErrNoList
-	}
-	if index.list.Withheld() {
-		return nil, errRemoved
+	index, err := g.completeIndex()
+	if err != nil {
+		return nil, err
 	}
 	hash := secure.HashToken(token)
-	if u := index.tokens[hash]; u != nil {
+	if u := index.tokens[hash]; u != nil && users.KeyspaceOf(u.Role) == "" { // ACCESS-8
 		return principalOf(u, hash), nil
 	}
 	return nil, ErrSecret
@@ -67,14 +66,21 @@ func (g *Guard) checkToken(token string) (*Principal, error) {
 // fails if the client's role does not allow that. Each command must still pass Authorize.
 func (g *Guard) AuthenticateDataClient(c Credentials, address string) (*Principal, error) {
 	who, err := g.authenticate(c)
-	if err == nil && permissionsOf(who.Role)&Data != Data {
-		err = fmt.Errorf("%s may not read and write keys: use the certificate of a user", who.Identity)
+	if err == nil {
+		err = checkDataRole(who)
 	}
 	if err != nil {
 		return nil, g.deny(who, address, err)
 	}
 	g.audit.connected(who, address)
 	return who, nil
+}
+
+func checkDataRole(who *Principal) error {
+	if permissionsOf(who.Role)&Data != Data {
+		return fmt.Errorf("%s may not read and write keys: use the certificate of a user", who.Identity)
+	}
+	return nil
 }
 
 // Login authenticates a user by its name and a secret, which is a token or a password. With a

@@ -25,4 +25,7 @@
 //	ACCESS-7  A lease of the Store service can be used only by the client that created it, and by
 //	          operators. Like a lease of the Go client, it requires permission to read and write a
 //	          key in each partition in which it has keys.
+//	ACCESS-8  The certificates of a keyspace's own CA, the secrets of its users, and the tokens that
+//	          its logins return are accepted only at its port, and only for its keys. If a keyspace
+//	          requires users, each of them needs a grant.
 package auth

@@ -27,6 +27,8 @@ type Guard struct {
 type userIndex struct {
 	list   *users.List
 	tokens map[string]*users.User
+	// keyspaceGrants has the result of grantsIn for each user of a keyspace.
+	keyspaceGrants map[*users.User]users.Grants
 }
 
 // NewGuard returns a guard that has no list of users yet. isMember reports whether a node currently
@@ -41,9 +43,12 @@ func NewGuard(isMember func(node uint64) bool, log *slog.Logger, count func(Reas
 
 // SetUsers replaces the list of users.
 func (g *Guard) SetUsers(l *users.List) {
-	index := &userIndex{list: l, tokens: map[string]*users.User{}}
+	index := &userIndex{list: l, tokens: map[string]*users.User{}, keyspaceGrants: map[*users.User]users.Grants{}}
 	if l != nil {
 		for i := range l.Users {
+			if keyspace := users.KeyspaceOf(l.Users[i].Role); keyspace != "" {
+				index.keyspaceGrants[&l.Users[i]] = grantsIn(keyspace, l.Users[i].Grants)
+			}
 			for _, hash := range l.Users[i].Tokens {
 				index.tokens[hash] = &l.Users[i]
 			}
@@ -57,10 +62,25 @@ func (g *Guard) SetUsers(l *users.List) {
 // Changed returns a channel that is closed by the next call of SetUsers.
 func (g *Guard) Changed() <-chan struct{} { return *g.changed.Load() }
 
+// completeIndex returns the list of users, unless the node has none or only a part of it.
+func (g *Guard) completeIndex() (*userIndex, error) {
+	index := g.index.Load()
+	if index == nil {
+		return nil, ErrNoList
+	}
+	if index.list.Withheld() {
+		return nil, errRemoved
+	}
+	return index, nil
+}
+
 var allKeys = users.Everything()
 
 // permit returns the current permissions of a principal, or the reason why it has none.
 func (g *Guard) permit(who *Principal) (Permit, error) {
+	if who.realm != nil && string(who.Role) == who.realm.role {
+		return who.realm.permit(who)
+	}
 	p := Permit{who: who, permissions: permissionsOf(who.Role)}
 	if who.Role == secure.Node && !g.isMember(who.NodeID()) {
 		p.permissions = Peer | View // enough to join, or to learn that it was removed
@@ -82,6 +102,8 @@ func (g *Guard) permit(who *Principal) (Permit, error) {
 		return Permit{}, ErrSecret
 	case u != nil && u.Revoked:
 		return Permit{}, fmt.Errorf("%s was revoked", who.Identity)
+	case who.Role == secure.User && !index.list.Restricted && who.realm.RequiresUsers():
+		return Permit{}, fmt.Errorf("%s has no grant for this keyspace", who.Identity)
 	case who.Role != secure.User || !index.list.Restricted:
 	case u == nil || len(u.Grants) == 0:
 		return Permit{}, fmt.Errorf("%s has no permissions: grant some with `holdfast access user %s --prefix PREFIX --read --write`", who.Identity, who.Name)

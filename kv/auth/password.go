@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"golang.org/x/crypto/argon2"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 )
@@ -18,6 +19,8 @@ const (
 	hashPasses, hashKiB = 2, 19 << 10
 	// maxConcurrentHashes bounds the memory and CPU time that guessing passwords can consume.
 	maxConcurrentHashes = 2
+	// bcryptInput is how much of a password bcrypt looks at.
+	bcryptInput = 72
 )
 
 // passwords checks passwords.
@@ -58,6 +61,9 @@ func (g *Guard) checkPassword(ctx context.Context, name string, password []byte)
 }
 
 func (p *passwords) check(ctx context.Context, stored, password []byte) error {
+	if users.IsBcrypt(string(stored)) { // Otherwise each suffix would get an entry in the cache.
+		password = password[:min(len(password), bcryptInput)]
+	}
 	mac := hmac.New(sha256.New, stored)
 	mac.Write(password)
 	quick := string(mac.Sum(nil))
@@ -70,9 +76,16 @@ func (p *passwords) check(ctx context.Context, stored, password []byte) error {
 	case <-ctx.Done():
 		return ErrBusy
 	}
-	if _, ok := p.verified.Load(quick); !ok && !hmac.Equal(stretch(password, stored[:saltBytes]), stored[saltBytes:]) {
+	if _, ok := p.verified.Load(quick); !ok && !matches(stored, password) {
 		return ErrSecret
 	}
 	p.verified.Store(quick, true)
 	return nil
+}
+
+func matches(stored, password []byte) bool {
+	if users.IsBcrypt(string(stored)) {
+		return bcrypt.CompareHashAndPassword(stored, password) == nil
+	}
+	return hmac.Equal(stretch(password, stored[:saltBytes]), stored[saltBytes:])
 }

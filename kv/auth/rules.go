@@ -41,7 +41,7 @@ var rules = buildRules(map[Permissions]string{
 		UpgradeRequest.level StatusRequest.usage StatusRequest.keyspaces
 		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
 		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
-		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,
+		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE ACCESS_REQUIRE_USERS ACCESS_ACCEPT_CERTIFICATES ACCESS_IMPORT`,
 	Read: `
 		KV.Get KV.Watch READ SCAN SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
 		KV.List RANGE RANGE_NEXT RANGE_CHECK

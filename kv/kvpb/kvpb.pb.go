@@ -800,29 +800,41 @@ const (
 	AccessAction_ACCESS_EXPORT AccessAction = 6
 	// ACCESS_RESTORE restores the users in AccessRequest.list, which is from ACCESS_EXPORT.
 	AccessAction_ACCESS_RESTORE AccessAction = 7
+	// ACCESS_REQUIRE_USERS makes the named keyspaces serve only users, and ACCESS_ACCEPT_CERTIFICATES
+	// undoes that. The role is "keyspace".
+	AccessAction_ACCESS_REQUIRE_USERS       AccessAction = 8
+	AccessAction_ACCESS_ACCEPT_CERTIFICATES AccessAction = 9
+	// ACCESS_IMPORT replaces the users of the keyspace in the role with those in AccessRequest.list.
+	AccessAction_ACCESS_IMPORT AccessAction = 10
 )
 
 // Enum value maps for AccessAction.
 var (
 	AccessAction_name = map[int32]string{
-		0: "ACCESS_LIST",
-		1: "ACCESS_GRANT",
-		2: "ACCESS_ADD_TOKEN",
-		3: "ACCESS_REPLACE_TOKENS",
-		4: "ACCESS_SET_PASSWORD",
-		5: "ACCESS_REVOKE",
-		6: "ACCESS_EXPORT",
-		7: "ACCESS_RESTORE",
+		0:  "ACCESS_LIST",
+		1:  "ACCESS_GRANT",
+		2:  "ACCESS_ADD_TOKEN",
+		3:  "ACCESS_REPLACE_TOKENS",
+		4:  "ACCESS_SET_PASSWORD",
+		5:  "ACCESS_REVOKE",
+		6:  "ACCESS_EXPORT",
+		7:  "ACCESS_RESTORE",
+		8:  "ACCESS_REQUIRE_USERS",
+		9:  "ACCESS_ACCEPT_CERTIFICATES",
+		10: "ACCESS_IMPORT",
 	}
 	AccessAction_value = map[string]int32{
-		"ACCESS_LIST":           0,
-		"ACCESS_GRANT":          1,
-		"ACCESS_ADD_TOKEN":      2,
-		"ACCESS_REPLACE_TOKENS": 3,
-		"ACCESS_SET_PASSWORD":   4,
-		"ACCESS_REVOKE":         5,
-		"ACCESS_EXPORT":         6,
-		"ACCESS_RESTORE":        7,
+		"ACCESS_LIST":                0,
+		"ACCESS_GRANT":               1,
+		"ACCESS_ADD_TOKEN":           2,
+		"ACCESS_REPLACE_TOKENS":      3,
+		"ACCESS_SET_PASSWORD":        4,
+		"ACCESS_REVOKE":              5,
+		"ACCESS_EXPORT":              6,
+		"ACCESS_RESTORE":             7,
+		"ACCESS_REQUIRE_USERS":       8,
+		"ACCESS_ACCEPT_CERTIFICATES": 9,
+		"ACCESS_IMPORT":              10,
 	}
 )
 
@@ -5008,9 +5020,11 @@ type EtcdPort struct {
 	Refusal string `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// confirmed is set if an operator has confirmed that the port serves this keyspace, whatever
 	// other nodes serve at the same port number.
-	Confirmed     bool `protobuf:"varint,4,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Confirmed bool `protobuf:"varint,4,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	// certificate_expires is as in Security, or 0 if the port has no certificate of its own.
+	CertificateExpires int64 `protobuf:"varint,5,opt,name=certificate_expires,json=certificateExpires,proto3" json:"certificate_expires,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *EtcdPort) Reset() {
@@ -5069,6 +5083,13 @@ func (x *EtcdPort) GetConfirmed() bool {
 		return x.Confirmed
 	}
 	return false
+}
+
+func (x *EtcdPort) GetCertificateExpires() int64 {
+	if x != nil {
+		return x.CertificateExpires
+	}
+	return 0
 }
 
 // NodeProblem is a reason why a running node serves slowly, or not at all.
@@ -7122,7 +7143,7 @@ func (x *Sample) GetCommits() []uint32 {
 type AccessRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Action AccessAction           `protobuf:"varint,1,opt,name=action,proto3,enum=holdfast.v1.AccessAction" json:"action,omitempty"`
-	// role is "user", "viewer" or "operator".
+	// role is "user", "viewer" or "operator", or "etcd/NAME" for the users of a keyspace.
 	Role     string   `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
 	Names    []string `protobuf:"bytes,3,rep,name=names,proto3" json:"names,omitempty"`
 	Prefixes [][]byte `protobuf:"bytes,4,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
@@ -7130,7 +7151,8 @@ type AccessRequest struct {
 	Write    bool     `protobuf:"varint,6,opt,name=write,proto3" json:"write,omitempty"`
 	// hash is the hash of the token or password (docs/internals/formats.md).
 	Hash []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
-	// list, for ACCESS_RESTORE, is an encoded list of users (docs/internals/formats.md).
+	// list, for ACCESS_RESTORE and ACCESS_IMPORT, is an encoded list of users
+	// (docs/internals/formats.md).
 	List          []byte `protobuf:"bytes,8,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7860,12 +7882,13 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\x124\n" +
 	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\x124\n" +
 	"\n" +
-	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\"p\n" +
+	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\"\xa1\x01\n" +
 	"\bEtcdPort\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
 	"\arefusal\x18\x03 \x01(\tR\arefusal\x12\x1c\n" +
-	"\tconfirmed\x18\x04 \x01(\bR\tconfirmed\"S\n" +
+	"\tconfirmed\x18\x04 \x01(\bR\tconfirmed\x12/\n" +
+	"\x13certificate_expires\x18\x05 \x01(\x03R\x12certificateExpires\"S\n" +
 	"\vNodeProblem\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n" +
@@ -8181,7 +8204,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06RETIRE\x10\x03\x12\x0e\n" +
 	"\n" +
 	"SET_WEIGHT\x10\x04\x12\f\n" +
-	"\bSET_ZONE\x10\x05*\xb5\x01\n" +
+	"\bSET_ZONE\x10\x05*\x82\x02\n" +
 	"\fAccessAction\x12\x0f\n" +
 	"\vACCESS_LIST\x10\x00\x12\x10\n" +
 	"\fACCESS_GRANT\x10\x01\x12\x14\n" +
@@ -8190,7 +8213,11 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x13ACCESS_SET_PASSWORD\x10\x04\x12\x11\n" +
 	"\rACCESS_REVOKE\x10\x05\x12\x11\n" +
 	"\rACCESS_EXPORT\x10\x06\x12\x12\n" +
-	"\x0eACCESS_RESTORE\x10\a2\x87\x04\n" +
+	"\x0eACCESS_RESTORE\x10\a\x12\x18\n" +
+	"\x14ACCESS_REQUIRE_USERS\x10\b\x12\x1e\n" +
+	"\x1aACCESS_ACCEPT_CERTIFICATES\x10\t\x12\x11\n" +
+	"\rACCESS_IMPORT\x10\n" +
+	"2\x87\x04\n" +
 	"\x02KV\x128\n" +
 	"\x03Put\x12\x17.holdfast.v1.PutRequest\x1a\x18.holdfast.v1.PutResponse\x128\n" +
 	"\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12>\n" +

@@ -30,6 +30,17 @@ func RestoreUsers(s *State, encoded []byte, key string) (Txn, error) {
 	})
 }
 
+// ImportUsers replaces the users of a keyspace with those in an encoded list.
+func ImportUsers(s *State, keyspace string, encoded []byte, key string) (Txn, error) {
+	return s.replaceUsers(func() (*users.List, error) {
+		imported, err := users.Decode(encoded)
+		if err != nil {
+			return nil, err
+		}
+		return s.Users.Import(keyspace, imported, key)
+	})
+}
+
 // replaceUsers records the list that change returns, unless it is the current one.
 func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 	if s.Cluster.Level < levelUsers {
@@ -38,6 +49,9 @@ func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 	next, err := change()
 	if err != nil {
 		return Txn{}, refused("%v", err)
+	}
+	if s.Cluster.Level < feature.LevelQuotas && next.HasKeyspaces() {
+		return Txn{}, refused("the users of a keyspace require feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first", feature.LevelQuotas, s.Cluster.Level)
 	}
 	record := users.Append(nil, next)
 	if s.Users != nil && bytes.Equal(record, users.Append(nil, s.Users)) {

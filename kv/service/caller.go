@@ -33,6 +33,11 @@ func CallerOf(call *auth.Call) Caller {
 	return Caller{guard: guard, who: who, address: address}
 }
 
+// NewCaller returns a client that a realm of the guard has authenticated.
+func NewCaller(guard *auth.Guard, who *auth.Principal, address string) Caller {
+	return Caller{guard: guard, who: who, address: address}
+}
+
 // Secure reports whether the node has users. Only then may Authenticate and Login be called.
 func (s *Service) Secure() bool { return s.cfg.Guard != nil }
 

@@ -22,6 +22,9 @@ const (
 	SetPassword
 	// Revoke ends all access, by certificate, token and password.
 	Revoke
+	// RequireUsers adds entries with RoleKeyspace, and AcceptCertificates removes them.
+	RequireUsers
+	AcceptCertificates
 )
 
 // Change modifies some users of one role.
@@ -45,7 +48,7 @@ func (l *List) Apply(c *Change) (*List, error) {
 	if l != nil {
 		next = &List{Key: l.Key, Restricted: l.Restricted, Users: slices.Clone(l.Users)}
 	}
-	next.Restricted = next.Restricted || c.Action == SetGrants && c.Permissions != 0
+	next.Restricted = next.Restricted || c.Action == SetGrants && c.Permissions != 0 && c.Role == RoleUser
 	for _, name := range c.Names {
 		i, known := next.search(c.Role, name)
 		if !known {
@@ -58,6 +61,8 @@ func (l *List) Apply(c *Change) (*List, error) {
 	// In a restricted list a user without grants has no access anyway, so revoked users need not
 	// take up room.
 	next.Users = slices.DeleteFunc(next.Users, func(u User) bool { return next.Restricted && u.Revoked && u.Role == RoleUser })
+	// The same holds for the users of a keyspace, in any list.
+	next.Users = slices.DeleteFunc(next.Users, func(u User) bool { return u.Revoked && u.ofKeyspace() })
 	if err := next.check(); err != nil {
 		return nil, err
 	}
@@ -67,6 +72,8 @@ func (l *List) Apply(c *Change) (*List, error) {
 // apply changes a copy of a user, whose slices are still shared (USER-1).
 func (u *User) apply(c *Change, known bool) error {
 	switch {
+	case u.Role == RoleKeyspace, c.Action == RequireUsers, c.Action == AcceptCertificates:
+		return u.applyToKeyspace(c)
 	case c.Action == Revoke:
 		*u = User{Role: u.Role, Name: u.Name, Revoked: true}
 		return nil
@@ -76,6 +83,8 @@ func (u *User) apply(c *Change, known bool) error {
 		u.Revoked = false
 	case u.Revoked:
 		return fmt.Errorf("%s %q was revoked: use another name", u.Role, u.Name)
+	case !known && u.ofKeyspace():
+		return fmt.Errorf("keyspace %s has no user %q: `holdfast access user --keyspace` creates one", KeyspaceOf(u.Role), u.Name)
 	case !known && u.Role == RoleUser:
 		return fmt.Errorf("there is no user %q: `holdfast access user` creates one", u.Name)
 	}

@@ -9,11 +9,22 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-const version = 1
+// Both versions have the same layout. The second tells older programs why they cannot read a list.
+const (
+	version          = 1
+	versionKeyspaces = 2
+)
+
+func (l *List) version() byte {
+	if l.HasKeyspaces() {
+		return versionKeyspaces
+	}
+	return version
+}
 
 // Append appends the encoding of a list (docs/internals/formats.md, "Cluster records").
 func Append(dst []byte, l *List) []byte {
-	dst = appendBool(canon.AppendString(append(dst, version), l.Key), l.Restricted)
+	dst = appendBool(canon.AppendString(append(dst, l.version()), l.Key), l.Restricted)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Users)))
 	for i := range l.Users {
 		dst = appendUser(dst, &l.Users[i])
@@ -44,7 +55,8 @@ func appendBool(dst []byte, is bool) []byte {
 // Decode decodes exactly one valid list.
 func Decode(b []byte) (*List, error) {
 	r := canon.NewReader(b)
-	if v := r.Byte(); r.Err() == nil && v != version {
+	v := r.Byte()
+	if r.Err() == nil && v != version && v != versionKeyspaces {
 		return nil, fmt.Errorf("users: format version %d was written by a newer build", v)
 	}
 	l := &List{Key: r.Text(KeyBytes), Restricted: r.Upto(1) == 1}
@@ -56,10 +68,13 @@ func Decode(b []byte) (*List, error) {
 		for range r.Upto(MaxTokens) {
 			u.Tokens = append(u.Tokens, r.Text(TokenBytes))
 		}
-		u.Password = r.Text(PasswordBytes)
+		u.Password = r.Text(bcryptBytes)
 		l.Users = append(l.Users, u)
 	}
 	err := r.Done()
+	if err == nil && v != l.version() {
+		err = fmt.Errorf("the entries do not belong to format version %d", v)
+	}
 	if err == nil {
 		err = l.check()
 	}
@@ -77,7 +92,7 @@ func (l *List) check() error {
 	var scratch []byte
 	for i := range l.Users {
 		u := &l.Users[i]
-		if err := u.check(); err != nil {
+		if err := u.Check(); err != nil {
 			return fmt.Errorf("%.20s %.128q: %w", u.Role, u.Name, err)
 		}
 		if i > 0 && l.Users[i-1].compare(u.Role, u.Name) <= 0 {
@@ -98,17 +113,20 @@ func (l *List) check() error {
 	return nil
 }
 
-func (u *User) check() error {
+// Check returns an error if a list cannot have the entry.
+func (u *User) Check() error {
 	switch {
-	case u.Role != RoleUser && u.Role != RoleViewer && u.Role != RoleOperator:
+	case u.Role != RoleUser && u.Role != RoleViewer && u.Role != RoleOperator && !u.ofKeyspace():
 		return errors.New("the role must be user, viewer or operator")
 	case u.Name == "" || len(u.Name) > maxName || !utf8.ValidString(u.Name):
 		return fmt.Errorf("a name has 1 to %d bytes of UTF-8", maxName)
-	case u.Role != RoleUser && (len(u.Grants) > 0 || u.Password != ""):
+	case u.ofKeyspace() && u.Revoked, u.Role == RoleKeyspace && len(u.Tokens) > 0:
+		return errors.New("a keyspace has no tokens and no revoked entries")
+	case !u.isUser() && (len(u.Grants) > 0 || u.Password != ""):
 		return errors.New("only users have grants and passwords")
 	case u.Role == RoleOperator && len(u.Tokens) > 0:
 		return errors.New("operators need certificates, and have no tokens")
-	case u.Password != "" && len(u.Password) != PasswordBytes:
+	case u.Password != "" && len(u.Password) != PasswordBytes && !(u.ofKeyspace() && IsBcrypt(u.Password)):
 		return fmt.Errorf("salt and hash of a password have %d bytes", PasswordBytes)
 	case len(u.Grants) > MaxGrants:
 		return fmt.Errorf("a user has at most %d prefixes", MaxGrants)

@@ -14,4 +14,7 @@
 //	        only their hashes.
 //	USER-5  Restoring a backup never lifts the restriction of USER-2, and lifts a revocation only
 //	        where a grant would. A backup does not contain the key of the list.
+//	USER-6  The users of a keyspace are distinct from all other users with their names, and their
+//	        grants lie within the keyspace. They do not count for USER-2. Only AcceptCertificates
+//	        makes a keyspace stop requiring users.
 package users

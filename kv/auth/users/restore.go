@@ -43,7 +43,8 @@ func (u *User) Equal(other *User) bool {
 // returns the entry to keep, or nil for none.
 //
 // Whatever choose returns, the result is restricted if either list is, and a name that the cluster
-// has revoked stays revoked unless a grant readmits it (USER-5).
+// has revoked stays revoked unless a grant readmits it (USER-5). A keyspace that requires users
+// in the cluster continues to.
 func (l *List) Merge(backup *List, choose func(current, saved *User) *User) (*List, error) {
 	l, backup = l.Export(), backup.Export()
 	next := &List{Key: blankKey, Restricted: l.Restricted || backup.Restricted}
@@ -54,6 +55,9 @@ func (l *List) Merge(backup *List, choose func(current, saved *User) *User) (*Li
 		current := l.Find(n.Role, n.Name)
 		chosen := choose(current, backup.Find(n.Role, n.Name))
 		if current != nil && current.Revoked && (chosen == nil || len(chosen.Grants) == 0) {
+			chosen = current
+		}
+		if n.Role == RoleKeyspace && current != nil {
 			chosen = current
 		}
 		if chosen != nil {

@@ -31,6 +31,8 @@ func (o *Operator) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.
 			return placement.Txn{}, nil
 		case req.Action == kvpb.AccessAction_ACCESS_RESTORE:
 			return placement.RestoreUsers(s, req.List, key)
+		case req.Action == kvpb.AccessAction_ACCESS_IMPORT:
+			return placement.ImportUsers(s, users.KeyspaceOf(req.Role), req.List, key)
 		}
 		return placement.ChangeUsers(s, change)
 	}, func(outcome *kvpb.ManageNodeResponse) {
@@ -63,7 +65,8 @@ func (o *Operator) exportUsers() *kvpb.AccessResponse {
 var accessActions = map[kvpb.AccessAction]users.Action{
 	kvpb.AccessAction_ACCESS_GRANT: users.SetGrants, kvpb.AccessAction_ACCESS_ADD_TOKEN: users.AddToken,
 	kvpb.AccessAction_ACCESS_REPLACE_TOKENS: users.ReplaceTokens, kvpb.AccessAction_ACCESS_SET_PASSWORD: users.SetPassword,
-	kvpb.AccessAction_ACCESS_REVOKE: users.Revoke,
+	kvpb.AccessAction_ACCESS_REVOKE: users.Revoke, kvpb.AccessAction_ACCESS_REQUIRE_USERS: users.RequireUsers,
+	kvpb.AccessAction_ACCESS_ACCEPT_CERTIFICATES: users.AcceptCertificates,
 }
 
 func changeOf(req *kvpb.AccessRequest, key string) *users.Change {
