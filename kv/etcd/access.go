@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -17,30 +18,15 @@ import (
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
-var errNoTLS = etcdError(codes.FailedPrecondition, "this node requires TLS: use an https:// endpoint, and the cluster's ca.crt")
+var errNoTLS = etcdError(codes.FailedPrecondition, "this node requires TLS: use an https:// endpoint, and the CA of the port's certificate")
 
 // begin authenticates the client of a call, and checks that its address is served. A public call
 // only requires TLS.
 func (sp *space) begin(ctx context.Context, m *method) (*call, error) {
 	client := sp.port.Client(ctx)
-	caller := service.Trusted()
-	switch credentials := client.Credentials; {
-	case client.Trusted:
-	case credentials.Plaintext:
-		return nil, errNoTLS
-	case !m.public:
-		credentials.Token, credentials.HasToken = tokenOf(ctx)
-		var denied *service.Error
-		caller, denied = sp.cfg.Service.Authenticate(credentials, client.Address)
-		switch {
-		case denied == nil:
-		case denied.Code != service.Unauthenticated || credentials.HasToken:
-			return nil, statusOf(denied)
-		case credentials.Certificate.NoCertificate:
-			return nil, errNoUser // Clients log in when they get this error.
-		default:
-			return nil, etcdError(codes.Unauthenticated, "%s", denied.Message)
-		}
+	caller, err := sp.identify(ctx, client, m)
+	if err != nil {
+		return nil, err
 	}
 	from, ok := sp.port.Origin(ctx, caller, m.public && !client.Trusted)
 	if !ok {
@@ -59,6 +45,43 @@ func (sp *space) begin(ctx context.Context, m *method) (*call, error) {
 	return c, nil
 }
 
+// trusts reports whether a client may do everything without authenticating.
+func (sp *space) trusts(client grpcio.PortClient) bool {
+	return client.Trusted && !sp.realm.RequiresUsers()
+}
+
+// identify returns the client of a call.
+func (sp *space) identify(ctx context.Context, client grpcio.PortClient, m *method) (service.Caller, error) {
+	credentials := client.Credentials
+	byCertificate := sp.realm.CertificateSuffices()
+	switch {
+	case sp.trusts(client):
+		return service.Trusted(), nil
+	case credentials.Plaintext:
+		return service.Caller{}, errNoTLS
+	case m.public && (!byCertificate || m.name == ""):
+		// Where nobody logs in, only the health probes are public, and they have no name.
+		return service.Trusted(), nil
+	case client.Trusted: // TLS is optional, but a user is not.
+		credentials = auth.Credentials{Plaintext: true, Certificate: secure.Client{NoCertificate: true}}
+	}
+	if !byCertificate { // etcd also ignores tokens while it has no users.
+		credentials.Token, credentials.HasToken = tokenOf(ctx)
+	}
+	who, err := sp.realm.Authenticate(credentials, client.Address)
+	if err == nil {
+		return service.NewCaller(sp.cfg.Guard, who, client.Address), nil
+	}
+	switch denied := service.Denial(err); {
+	case denied.Code != service.Unauthenticated || credentials.HasToken:
+		return service.Caller{}, statusOf(denied)
+	case credentials.Certificate.NoCertificate && !byCertificate:
+		return service.Caller{}, errNoUser // Clients log in when they get this error.
+	default:
+		return service.Caller{}, etcdError(codes.Unauthenticated, "%s", denied.Message)
+	}
+}
+
 // tokenOf returns the token of a call, which etcd accepts under two names.
 func tokenOf(ctx context.Context) (token string, found bool) {
 	for _, name := range []string{"token", dial.TokenKey} {
@@ -69,28 +92,32 @@ func tokenOf(ctx context.Context) (token string, found bool) {
 	return "", false
 }
 
-// authenticate verifies a user's token, which the client sends as its password, and returns it.
-// Every node accepts it, and it is valid until an operator replaces it.
+// hasUsers is what etcd means by "authentication is enabled".
+func (c *call) hasUsers(ctx context.Context) bool {
+	return !c.trusts(c.port.Client(ctx)) && !c.realm.CertificateSuffices()
+}
+
+// authenticate verifies a user's password or token, and returns a token that every node accepts
+// until an operator replaces that secret.
 func (c *call) authenticate(ctx context.Context, req *etcdpb.AuthenticateRequest) (*etcdpb.AuthenticateResponse, error) {
-	client := c.port.Client(ctx)
-	if client.Trusted {
+	if !c.hasUsers(ctx) {
 		return nil, errNoAuth
 	}
-	_, isToken := secure.ClusterOfToken(req.Password)
-	switch _, denied := c.cfg.Service.Login(ctx, req.Name, []byte(req.Password), client.Address); {
-	case denied != nil && denied.Code == service.Unavailable:
-		return nil, statusOf(denied)
-	case denied != nil:
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	token, err := c.realm.Login(ctx, req.Name, req.Password, c.port.Client(ctx).Address)
+	switch {
+	case auth.IsTemporary(err):
+		return nil, statusOf(service.Denial(err))
+	case err != nil:
 		return nil, errBadPassword
-	case !isToken:
-		return nil, etcdError(codes.InvalidArgument, "use the user's token as its password: `holdfast access token` creates one")
 	}
-	return &etcdpb.AuthenticateResponse{Header: c.header(0), Token: req.Password}, nil
+	return &etcdpb.AuthenticateResponse{Header: c.header(0), Token: token}, nil
 }
 
 func (c *call) authStatus(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.AuthStatusResponse, error) {
 	r, err := c.read(ctx, &etcdpb.Query{}, c.anyKey(auth.Data))
-	return &etcdpb.AuthStatusResponse{Header: c.header(r.GetRevision()), Enabled: !c.port.Client(ctx).Trusted}, err
+	return &etcdpb.AuthStatusResponse{Header: c.header(r.GetRevision()), Enabled: c.hasUsers(ctx)}, err
 }
 
 // granted returns the name under which grants refer to a key (GATE-1).

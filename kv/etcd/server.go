@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
@@ -38,6 +39,9 @@ type Keyspace struct {
 	Listener net.Listener
 	// URL is where clients reach the listener. They learn it from the member list.
 	URL string
+	// Secure is from secure.LoadForeign, or nil if the keyspace uses Config.Secure. It is the same
+	// for all addresses of a keyspace.
+	Secure *dial.Secure
 	// Mistake, if set, is the reason with which all clients of the address are refused.
 	Mistake string
 	// Verified is set for a new address. The server compares it with the rest of the cluster, and
@@ -98,6 +102,8 @@ type Config struct {
 	// LogSyncs and Applies are the histograms of the node's writes to its log and to its engine.
 	// Both may be nil.
 	LogSyncs, Applies prometheus.Metric
+	// Guard is required if any port has TLS.
+	Guard *auth.Guard
 	// Secure, Diversion and Metrics may be nil.
 	Secure    *dial.Secure
 	Diversion *grpcio.Diversion
@@ -127,6 +133,8 @@ type space struct {
 	name      []byte
 	clusterID uint64
 	port      *grpcio.Port
+	// realm is nil if there is no Config.Guard.
+	realm *auth.Realm
 	// listeners are those of the port, in the same order.
 	listeners []*address
 	// outdated is set if the member list has named an address that now serves another keyspace.
@@ -176,8 +184,12 @@ func (sp *space) start(conns, memory *service.Pool) {
 	cfg := &sp.cfg
 	sp.feed.init(cfg.Limits.Stream)
 	sp.metrics.init()
+	own := sp.listeners[0].Secure
+	if cfg.Guard != nil {
+		sp.realm = cfg.Guard.Realm(string(sp.name), own != nil)
+	}
 	sp.port = grpcio.NewPort(grpcio.PortConfig{
-		Secure: cfg.Secure, Diversion: cfg.Diversion, Conns: conns, Memory: memory,
+		Secure: cmp.Or(own, cfg.Secure), Diversion: cfg.Diversion, Conns: conns, Memory: memory,
 		Admission: service.Admission{MaxUnsent: int(memory.Size / 4), Timeout: requestTimeout, Metrics: cfg.Metrics, Drains: true},
 		Limits:    intakeLimits(len(sp.spaces)), Status: intakeStatus, HTTP: sp.gateway(),
 		Logger: cfg.Logger.With("keyspace", string(sp.name)),

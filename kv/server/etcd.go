@@ -25,6 +25,9 @@ type Keyspace struct {
 	Name, Address string
 	// URL is what the member list says about this node. "" derives it from Address.
 	URL string
+	// TLSDir has the certificate of the port and the CAs of its clients, which can use nothing but
+	// this keyspace. "" means that the port uses Config.TLSDir.
+	TLSDir string
 	// Confirmed serves the keyspace even if the address has served another one, or if other nodes
 	// serve another one at its port number.
 	Confirmed bool
@@ -39,26 +42,31 @@ func CheckEtcdAddress(address string, hasTLS, insecure bool) error {
 
 func (s *Server) listenForEtcd() error {
 	for _, k := range s.cfg.Etcd {
-		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.secure != nil, s.cfg.Insecure)); err != nil {
+		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.secure != nil || k.TLSDir != "", s.cfg.Insecure)); err != nil {
 			return err
 		}
 		l, err := s.cfg.listen(k.Address)
 		if err != nil {
 			return err
 		}
-		s.keyspaces = append(s.keyspaces, etcd.Keyspace{Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k.Address, l)), Guessed: k.Guessed})
+		s.keyspaces = append(s.keyspaces, etcd.Keyspace{
+			Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k, l)), Secure: s.etcdSecure[k.Name], Guessed: k.Guessed,
+		})
 	}
 	return nil
 }
 
 // urlOf returns the URL of a listener. If it listens on all addresses, the URL has the host under
 // which the other nodes know this one.
-func (s *Server) urlOf(address string, l net.Listener) string {
+func (s *Server) urlOf(k Keyspace, l net.Listener) string {
 	// All three addresses have been checked.
-	host, _, _ := net.SplitHostPort(address)
+	host, _, _ := net.SplitHostPort(k.Address)
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host, _, _ = net.SplitHostPort(s.cfg.Members[s.cfg.Node])
+	}
+	if k.TLSDir != "" {
+		return "https://" + net.JoinHostPort(host, port)
 	}
 	return s.scheme() + net.JoinHostPort(host, port)
 }
@@ -84,7 +92,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		ReadLocal: s.readLocalKeyspace, NoSpace: s.keyspaceLacksSpace, Limits: s.cfg.Tuning.Etcd,
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
-		Secure:   s.secure, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
+		Secure:   s.secure, Guard: s.etcdGuard, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
 	})
 	s.registry.MustRegister(clientMemory("etcd", s.etcd.HeldBytes), s.etcd.Collector())
 	for _, k := range s.keyspaces {

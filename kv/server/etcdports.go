@@ -134,6 +134,7 @@ func (s *Server) describeEtcdPorts(st *kvpb.NodeStatus) {
 	for i, served := range s.etcdPorts.current {
 		st.EtcdPorts = append(st.EtcdPorts, &kvpb.EtcdPort{
 			Keyspace: served.Keyspace, Url: validUTF8(served.URL), Refusal: s.etcd.Refusal(i), Confirmed: served.Confirmed,
+			CertificateExpires: s.etcdCertificateExpires(served.Keyspace),
 		})
 	}
 }

@@ -71,7 +71,9 @@ func (s *Server) exposed() bool {
 	if s.requiresTLS() || s.cfg.Insecure {
 		return false
 	}
-	return routable(s.listener) || routable(s.redisListener) || slices.ContainsFunc(s.keyspaces, func(k etcd.Keyspace) bool { return routable(k.Listener) })
+	return routable(s.listener) || routable(s.redisListener) || slices.ContainsFunc(s.keyspaces, func(k etcd.Keyspace) bool {
+		return k.Secure == nil && routable(k.Listener)
+	})
 }
 
 // routable reports whether other machines can reach a listener, which may be nil.
@@ -96,16 +98,19 @@ func (s *Server) newGate() *grpcio.Gate {
 		s.log.Warn("OPEN TO EVERYBODY: whoever reaches this address can read, write and delete all data; "+
 			"`holdfast certs create` makes certificates and --tls-dir uses them, --insecure says that this is meant", "address", s.Addr())
 	}
+	if s.secure != nil || len(s.etcdSecure) > 0 {
+		s.etcdGuard = auth.NewGuard(func(id uint64) bool { return s.peers.IsMember(env.NodeID(id)) }, s.log, denied)
+		s.node.OnUsers(s.etcdGuard.SetUsers)
+		ctx, cancel := context.WithCancel(context.Background())
+		s.endRefresh = cancel
+		s.running.Go(func() { s.refreshCredentials(ctx) })
+	}
 	if s.secure != nil {
-		s.guard = auth.NewGuard(func(id uint64) bool { return s.peers.IsMember(env.NodeID(id)) }, s.log, denied)
-		s.node.OnUsers(s.guard.SetUsers)
+		s.guard = s.etcdGuard
 		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node expires, or a CA in its chain if that is earlier, in seconds since 1970.",
 			func() float64 { return float64(s.secure.Credentials.Expires().Unix()) })
 		gauge("holdfast_certificate_reload_failed", "1 if the files in --tls-dir were rejected, and the node still uses earlier ones. The log has the reason.",
 			func() float64 { return oneIf(s.secure.Credentials.ReloadFailed()) })
-		ctx, cancel := context.WithCancel(context.Background())
-		s.endRefresh = cancel
-		s.running.Go(func() { s.refreshCredentials(ctx) })
 	}
 	return &grpcio.Gate{Secure: s.secure, Guard: s.guard}
 }
@@ -137,7 +142,12 @@ func (s *Server) refreshCredentials(ctx context.Context) {
 	for {
 		select {
 		case <-ticker.C:
-			s.secure.Credentials.Refresh()
+			if s.secure != nil {
+				s.secure.Credentials.Refresh()
+			}
+			for _, own := range s.etcdSecure {
+				own.Credentials.Refresh()
+			}
 		case <-ctx.Done():
 			return
 		}

@@ -78,6 +78,10 @@ type Server struct {
 	grpc      *grpc.Server
 	// conns are the incoming connections.
 	conns *grpcio.Conns
+	// etcdSecure has the keyspaces with certificates of their own. etcdGuard is guard, but an
+	// insecure node with such keyspaces has it too.
+	etcdSecure map[string]*dial.Secure
+	etcdGuard  *auth.Guard
 	// secure and guard are nil if the node is insecure.
 	secure     *dial.Secure
 	guard      *auth.Guard
@@ -118,7 +122,7 @@ func Start(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(),
 		failed: make(chan error, 1), ended: make(chan struct{}),
 	}
-	for _, step := range []func() error{s.loadCredentials, s.openPorts, s.openLoop, s.planSpace, s.openData} {
+	for _, step := range []func() error{s.loadCredentials, s.loadEtcdCredentials, s.openPorts, s.openLoop, s.planSpace, s.openData} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, s.release())
 		}

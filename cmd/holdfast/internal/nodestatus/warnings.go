@@ -47,7 +47,31 @@ func Warnings(reports []Report, now time.Time) []string {
 		out = append([]string{"OPEN TO EVERYBODY who reaches node " + strings.Join(exposed, ", ") +
 			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is intended"}, out...)
 	}
-	return out
+	return append(out, keyspaceWarnings(reports, now)...)
+}
+
+// keyspaceWarnings returns the problems with the certificates of keyspaces.
+func keyspaceWarnings(reports []Report, now time.Time) (out []string) {
+	hasOwn := map[string]bool{}
+	for _, r := range reports {
+		for _, p := range r.Status.GetEtcdPorts() {
+			hasOwn[p.Keyspace] = hasOwn[p.Keyspace] || p.CertificateExpires != 0
+		}
+	}
+	for _, r := range reports {
+		for _, p := range r.Status.GetEtcdPorts() {
+			switch ends := time.Unix(p.CertificateExpires, 0).UTC(); {
+			case !hasOwn[p.Keyspace]:
+			case p.CertificateExpires == 0:
+				out = append(out, fmt.Sprintf("node %d serves keyspace %s without the --etcd-tls-dir that other nodes have, so it admits other clients", r.Status.Node, p.Keyspace))
+			case ends.Sub(now) < RenewBefore:
+				out = append(out, fmt.Sprintf("the certificate of keyspace %s on node %d or its CA is only valid until %s: renew the files in --etcd-tls-dir",
+					p.Keyspace, r.Status.Node, ends.Format(time.DateOnly)))
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out) // A keyspace may have several addresses.
 }
 
 // CertificateWarning returns the warning that a node's certificate should be renewed, or "".

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -26,13 +27,15 @@ const (
 
 // etcdOptions are the settings of etcd's API.
 type etcdOptions struct {
-	listen, advertise, confirm []string
-	progress                   time.Duration
+	listen, advertise, confirm, tlsDirs []string
+	progress                            time.Duration
 }
 
 func (o *etcdOptions) addTo(f *pflag.FlagSet) {
 	config.ListVar(f, &o.listen, EtcdFlag, nil,
-		"serve keyspaces to etcd clients (comma-separated NAME=HOST:PORT); an address that other machines can reach requires --tls-dir or --insecure")
+		"serve keyspaces to etcd clients (comma-separated NAME=HOST:PORT); an address that other machines can reach requires --tls-dir, --etcd-tls-dir or --insecure")
+	config.ListVar(f, &o.tlsDirs, "etcd-tls-dir", nil,
+		"give keyspaces their own certificates (comma-separated NAME=DIR); DIR has ca.crt, and tls.crt and tls.key or server.crt and server.key")
 	config.ListVar(f, &o.advertise, "etcd-advertise", nil, "URLs that etcd clients find in the member list, if they differ from --etcd-listen (comma-separated NAME=URL)")
 	config.ListVar(f, &o.confirm, "etcd-confirm", nil,
 		"serve these keyspaces although their ports have served other ones, on this node or another (comma-separated NAME=PORT)")
@@ -45,11 +48,17 @@ func (o *etcdOptions) keyspaces(closed, insecure bool, next string) (all []serve
 	if len(o.listen) > 0 && o.progress < etcd.MinProgressInterval {
 		return nil, exit.Usagef("the default is 10m", "--etcd-progress-interval must be at least %v, got %v", etcd.MinProgressInterval, o.progress)
 	}
+	dirs, err := o.parseTLSDirs()
+	if err != nil {
+		return nil, err
+	}
 	for i, setting := range o.listen {
-		k, err := ParseKeyspace(setting, closed, insecure, next)
+		name, _ := cutKeyspace(setting)
+		k, err := ParseKeyspace(setting, closed || dirs[name] != "", insecure, next)
 		if err != nil {
 			return nil, err
 		}
+		k.TLSDir = dirs[name]
 		if slices.ContainsFunc(all, func(other server.Keyspace) bool { return other.Address == k.Address && portOf(k) != "0" }) {
 			return nil, exit.Usagef("give each keyspace a port of its own", "--%s has the address %s twice", EtcdFlag, k.Address)
 		}
@@ -70,6 +79,32 @@ func (o *etcdOptions) keyspaces(closed, insecure bool, next string) (all []serve
 	return all, nil
 }
 
+// parseTLSDirs returns the directories of --etcd-tls-dir by keyspace.
+func (o *etcdOptions) parseTLSDirs() (map[string]string, error) {
+	const example = "example: --etcd-listen k8s=:2379 --etcd-tls-dir k8s=/etc/kubernetes/pki/etcd"
+	served := map[string]bool{}
+	for _, setting := range o.listen {
+		name, _ := cutKeyspace(setting)
+		served[name] = true
+	}
+	paths := config.Reader{LookupEnv: os.LookupEnv, Warn: func(string) {}} // Its warnings concern earlier versions.
+	dirs := map[string]string{}
+	for _, setting := range o.tlsDirs {
+		name, dir := cutKeyspace(setting)
+		dir, err := paths.Path(dir)
+		switch {
+		case err != nil:
+			return nil, exit.Usagef(example, "--etcd-tls-dir: %w", err)
+		case !served[name]:
+			return nil, exit.Usagef(example, "--etcd-tls-dir %q is for keyspace %q, which this node does not serve", setting, name)
+		case dir == "" || dirs[name] != "":
+			return nil, exit.Usagef(example, "--etcd-tls-dir needs exactly one directory for keyspace %q", name)
+		}
+		dirs[name] = dir
+	}
+	return dirs, nil
+}
+
 func portOf(k server.Keyspace) string { return etcd.BindingOf(k.Name, k.Address).Port }
 
 // advertise applies an element of --etcd-advertise to the addresses of its keyspace.
@@ -82,6 +117,8 @@ func advertise(all []server.Keyspace, setting string) error {
 	served := false
 	for i, k := range all {
 		switch {
+		case k.Name == name && k.TLSDir != "" && u.Scheme != "https":
+			return exit.Usagef("use https://", "--etcd-advertise %q has no TLS, which --etcd-tls-dir requires", setting)
 		case k.Name == name:
 			all[i].URL = address
 			served = true

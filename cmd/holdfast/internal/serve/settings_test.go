@@ -74,6 +74,9 @@ var flagRows = map[string]flagRow{
 	"etcd-confirm": {value: "k8s=7007", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
 		{Name: "k8s", Address: "127.0.0.1:7007", Confirmed: true},
 	}}},
+	"etcd-tls-dir": {value: "k8s=/pki", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
+		{Name: "k8s", Address: "127.0.0.1:7007", TLSDir: "/pki"},
+	}}},
 	"etcd-advertise": {value: "k8s=https://a:1", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
 		{Name: "k8s", Address: "127.0.0.1:7007", URL: "https://a:1"},
 	}}},
