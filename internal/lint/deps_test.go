@@ -37,6 +37,7 @@ var roles = []role{
 	{"kv/osio/...", "* vfs", "tests", false, "the shell for files, clocks and threads"},
 	{"kv/client", "* grpc protobuf", "kv/storage/... tests", false, "the shell for clients, whose programs link no engine"},
 	{"kv/auth kv/etcd kv/etcd/etcdtest kv/grpcio/... kv/peer kv/server/...", "* grpc protobuf", "tests", false, "shells carry gRPC's events in and effects out"},
+	{"kv/etcd/snapfile", "* protobuf", "tests", false, "etcd's snapshot file holds messages of its API"},
 	{"kv/service", "* protobuf", "kv/etcd kv/grpcio kv/redis kv/server tests", false, "what all front ends share knows none of their protocols: translate in the front end"},
 	{"kv/kvpb/... kv/etcdpb", "* protobuf", "tests", false, "only generated files import gRPC here"},
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},

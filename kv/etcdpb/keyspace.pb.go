@@ -382,7 +382,7 @@ func (x *Load) GetRecords() []*Record {
 }
 
 // Record is an entry of a backup, without the name of its keyspace. It has one of the fields 1
-// to 3.
+// to 3, or deleted.
 type Record struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision of the keyspace.
@@ -390,8 +390,11 @@ type Record struct {
 	Lease    *LeaseGrantRequest `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
 	Kv       *KeyValue          `protobuf:"bytes,3,opt,name=kv,proto3" json:"kv,omitempty"`
 	// quota and retention_ms accompany the revision of a keyspace whose settings were ever changed.
-	Quota         *int64 `protobuf:"varint,4,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
-	RetentionMs   *int64 `protobuf:"varint,5,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
+	Quota       *int64 `protobuf:"varint,4,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
+	RetentionMs *int64 `protobuf:"varint,5,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
+	// deleted is a key that the last revision has deleted, with that as its mod_revision. Only etcd's
+	// snapshots have such records, and they are ignored below feature level 9.
+	Deleted       *KeyValue `protobuf:"bytes,6,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -459,6 +462,13 @@ func (x *Record) GetRetentionMs() int64 {
 		return *x.RetentionMs
 	}
 	return 0
+}
+
+func (x *Record) GetDeleted() *KeyValue {
+	if x != nil {
+		return x.Deleted
+	}
+	return nil
 }
 
 // Query reads a keyspace. It has at most one of the fields 1 to 7, and without any it only returns
@@ -1067,13 +1077,14 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x05BEGIN\x10\x01\x12\v\n" +
 	"\aREPLACE\x10\x02\x12\n" +
 	"\n" +
-	"\x06FINISH\x10\x03\"\xe3\x01\n" +
+	"\x06FINISH\x10\x03\"\x96\x02\n" +
 	"\x06Record\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x126\n" +
 	"\x05lease\x18\x02 \x01(\v2 .holdfast.etcd.LeaseGrantRequestR\x05lease\x12'\n" +
 	"\x02kv\x18\x03 \x01(\v2\x17.holdfast.etcd.KeyValueR\x02kv\x12\x19\n" +
 	"\x05quota\x18\x04 \x01(\x03H\x00R\x05quota\x88\x01\x01\x12&\n" +
-	"\fretention_ms\x18\x05 \x01(\x03H\x01R\vretentionMs\x88\x01\x01B\b\n" +
+	"\fretention_ms\x18\x05 \x01(\x03H\x01R\vretentionMs\x88\x01\x01\x121\n" +
+	"\adeleted\x18\x06 \x01(\v2\x17.holdfast.etcd.KeyValueR\adeletedB\b\n" +
 	"\x06_quotaB\x0f\n" +
 	"\r_retention_ms\"\xba\x02\n" +
 	"\x05Query\x12/\n" +
@@ -1206,25 +1217,26 @@ var file_kv_etcdpb_keyspace_proto_depIdxs = []int32{
 	4,  // 7: holdfast.etcd.Load.records:type_name -> holdfast.etcd.Record
 	14, // 8: holdfast.etcd.Record.lease:type_name -> holdfast.etcd.LeaseGrantRequest
 	17, // 9: holdfast.etcd.Record.kv:type_name -> holdfast.etcd.KeyValue
-	18, // 10: holdfast.etcd.Query.page:type_name -> holdfast.etcd.RangeRequest
-	19, // 11: holdfast.etcd.Query.txn:type_name -> holdfast.etcd.TxnRequest
-	7,  // 12: holdfast.etcd.Query.changes:type_name -> holdfast.etcd.ChangesRequest
-	15, // 13: holdfast.etcd.Query.lease:type_name -> holdfast.etcd.LeaseRequest
-	6,  // 14: holdfast.etcd.ChangesRequest.from:type_name -> holdfast.etcd.Position
-	0,  // 15: holdfast.etcd.Reply.failure:type_name -> holdfast.etcd.Failure
-	20, // 16: holdfast.etcd.Reply.op:type_name -> holdfast.etcd.ResponseOp
-	21, // 17: holdfast.etcd.Reply.events:type_name -> holdfast.etcd.Event
-	6,  // 18: holdfast.etcd.Reply.next:type_name -> holdfast.etcd.Position
-	22, // 19: holdfast.etcd.Reply.leases:type_name -> holdfast.etcd.LeaseResponse
-	16, // 20: holdfast.etcd.Reply.members:type_name -> holdfast.etcd.Member
-	9,  // 21: holdfast.etcd.Reply.summaries:type_name -> holdfast.etcd.Summary
-	11, // 22: holdfast.etcd.Announcements.all:type_name -> holdfast.etcd.Announcements.Announcement
-	16, // 23: holdfast.etcd.Announcements.Announcement.member:type_name -> holdfast.etcd.Member
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	17, // 10: holdfast.etcd.Record.deleted:type_name -> holdfast.etcd.KeyValue
+	18, // 11: holdfast.etcd.Query.page:type_name -> holdfast.etcd.RangeRequest
+	19, // 12: holdfast.etcd.Query.txn:type_name -> holdfast.etcd.TxnRequest
+	7,  // 13: holdfast.etcd.Query.changes:type_name -> holdfast.etcd.ChangesRequest
+	15, // 14: holdfast.etcd.Query.lease:type_name -> holdfast.etcd.LeaseRequest
+	6,  // 15: holdfast.etcd.ChangesRequest.from:type_name -> holdfast.etcd.Position
+	0,  // 16: holdfast.etcd.Reply.failure:type_name -> holdfast.etcd.Failure
+	20, // 17: holdfast.etcd.Reply.op:type_name -> holdfast.etcd.ResponseOp
+	21, // 18: holdfast.etcd.Reply.events:type_name -> holdfast.etcd.Event
+	6,  // 19: holdfast.etcd.Reply.next:type_name -> holdfast.etcd.Position
+	22, // 20: holdfast.etcd.Reply.leases:type_name -> holdfast.etcd.LeaseResponse
+	16, // 21: holdfast.etcd.Reply.members:type_name -> holdfast.etcd.Member
+	9,  // 22: holdfast.etcd.Reply.summaries:type_name -> holdfast.etcd.Summary
+	11, // 23: holdfast.etcd.Announcements.all:type_name -> holdfast.etcd.Announcements.Announcement
+	16, // 24: holdfast.etcd.Announcements.Announcement.member:type_name -> holdfast.etcd.Member
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_kv_etcdpb_keyspace_proto_init() }
