@@ -23,6 +23,9 @@ func NameOf(key []byte) string {
 	return name
 }
 
+// BeforeExported returns a key that directly precedes each Exported.Key of a keyspace.
+func BeforeExported(name string) []byte { return []byte(name + "\x00\x00") }
+
 // IsKey reports whether an Exported.Key belongs to a key, and not to a lease or a revision.
 func IsKey(exported []byte) bool {
 	_, key, ok := splitKey(exported)

@@ -60,6 +60,9 @@ func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 		if k.load != 0 {
 			revision = k.revision // No client has seen it, and a repeated load must end at the same revision.
 		}
+		if k.upgraded && k.revision == 1 {
+			revision = 1 // No key was ever written, so the keyspace can take any revision of etcd.
+		}
 		k.reset(revision, w)
 		k.load = int64(l.Id)
 	}
@@ -96,7 +99,7 @@ func CheckLoaded(r *etcdpb.Record) error {
 }
 
 func (k *space) loadRecord(r *etcdpb.Record) error {
-	if CheckLoaded(r) != nil {
+	if CheckLoaded(r) != nil || !k.upgraded && len(r.Kv.GetValue()) > DefaultRequest {
 		return failure(etcdpb.Failure_MALFORMED)
 	}
 	kv := r.Kv
@@ -114,6 +117,9 @@ func (k *space) loadRecord(r *etcdpb.Record) error {
 			return err
 		}
 	}
+	if r.Deleted != nil && k.upgraded {
+		return k.loadDeletion(r.Deleted)
+	}
 	if kv == nil {
 		return nil
 	}
@@ -125,6 +131,24 @@ func (k *space) loadRecord(r *etcdpb.Record) error {
 		key: kv.Key, value: kv.Value,
 		head: head{at: position{kv.ModRevision, k.loaded}, create: kv.CreateRevision, version: kv.Version, lease: kv.Lease},
 	})
+}
+
+// loadDeletion adds a deletion of the current revision, at which a watch can start (ETCD-3).
+func (k *space) loadDeletion(kv *etcdpb.KeyValue) error {
+	if kv.ModRevision != k.revision || len(kv.Key) == 0 || len(kv.Key) > MaxKey {
+		return nil
+	}
+	known, _, err := k.headsAndTombstones(kv.Key, nil, 1, 0)
+	if err != nil || known[0].head != (head{}) {
+		return err
+	}
+	k.loaded++
+	c := &change{key: kv.Key, head: head{at: position{k.revision, k.loaded}}}
+	err = k.store(c)
+	k.bury(keyHead{c.key, c.head})
+	// The revision now has records that a sweep must delete, as after a compaction.
+	k.swept = position{revision: k.revision}
+	return err
 }
 
 // finishLoad opens the keyspace to clients, and starts the TTLs of its leases.
