@@ -35,6 +35,8 @@ type Snapshot struct {
 	id     uint64
 	table  *kvpb.RoutingTable
 	parts  []core.SnapshotPart
+	// only, if it is not nil, is a key of the only partition in the snapshot.
+	only []byte
 
 	// stopKeepAlive stops the keepAlive goroutine, and keepingAlive waits for it.
 	stopKeepAlive context.CancelFunc
@@ -64,10 +66,18 @@ const (
 // 200 ms, or up to 2 s if it has turned out to be too slow for that. So use List unless the keys
 // are too many to hold in memory. Close the snapshot after use: nodes have to retain its data, and
 // keep at most 8 snapshots at a time.
-func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
+func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) { return c.snapshot(ctx, nil) }
+
+// SnapshotPartition is like Snapshot, but shows only the partition that a key belongs to, which has
+// all keys with the same tag. The other partitions do not pause, and need not be available.
+func (c *Client) SnapshotPartition(ctx context.Context, key []byte) (*Snapshot, error) {
+	return c.snapshot(ctx, append([]byte{}, key...))
+}
+
+func (c *Client) snapshot(ctx context.Context, only []byte) (*Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	s := &Snapshot{client: c}
+	s := &Snapshot{client: c, only: only}
 	s.closed, s.markClosed = context.WithCancel(context.Background())
 	limit := flow.UsualPause
 	for pause := firstSnapshotPause; ; pause = min(2*pause, snapshotPause) {
@@ -106,7 +116,7 @@ func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time
 		return pausedAt, err
 	}
 	s.id, s.table = rand.Uint64()|1, table
-	t := core.NewSnapshotCoordinator(s.id, table, s.client.cfg.Endpoints)
+	t := core.NewSnapshotCoordinator(s.id, s.participants(), s.client.cfg.Endpoints)
 	type reply struct {
 		call core.SnapshotCall
 		resp *kvpb.Response
@@ -151,6 +161,20 @@ func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time
 		}
 		t.Answered(&a.call, a.resp)
 	}
+}
+
+// participants returns a routing table with the partitions that the snapshot shows.
+func (s *Snapshot) participants() *kvpb.RoutingTable {
+	if s.only == nil || s.table.Partitions == 0 {
+		return s.table
+	}
+	one := &kvpb.RoutingTable{Partitions: 1, Nodes: s.table.Nodes}
+	for _, p := range s.table.Places {
+		if p.Partition == uint64(core.PartitionOf(s.table, s.only)) {
+			one.Places = append(one.Places, p)
+		}
+	}
+	return one
 }
 
 // keepAlive keeps notifying the nodes that the snapshot is in use, because one partition may be
