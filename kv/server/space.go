@@ -11,7 +11,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
@@ -59,7 +61,7 @@ func (s *Server) planSpace() error {
 	}
 	reserve := uint64(cfg.DiskReserve)
 	if reserve == 0 {
-		reserve = min(size/4, storage.AmpleReserve)
+		reserve = storage.DefaultReserve(size)
 	} else if reserve < minReserve || reserve > size/2 {
 		return fmt.Errorf("the disk reserve must be from %d MiB to half of the disk (%d MiB), got %d MiB", minReserve>>20, size/2>>20, reserve>>20)
 	}
@@ -179,6 +181,22 @@ func (s *Server) keyspaceLacksSpace(ctx context.Context, name []byte, bytes int6
 	var stopped bool
 	err := s.loop.Call(ctx, func() { stopped = s.node.DiskSpace().StopsKeyspace(s.groupOfKeyspace(name), bytes) })
 	return err == nil && stopped
+}
+
+// scratch returns the place where the node builds snapshot files for etcd's clients.
+func (s *Server) scratch() snapfile.Scratch {
+	// Even without a reserve, a temporary file must not fill the disk.
+	scratch := snapfile.Scratch{Reserve: max(s.space.reserve, minReserve)}
+	if s.cfg.FS == osio.RealFS() { // bbolt needs a real file
+		scratch.Dir = s.cfg.Dir
+	}
+	if s.space.measurable {
+		scratch.Free = func() (uint64, error) {
+			free, _, err := s.cfg.diskSpace()
+			return free, err
+		}
+	}
+	return scratch
 }
 
 func (w *spaceWatch) stop() {

@@ -14,6 +14,9 @@ import (
 // AmpleReserve is the free disk space in which the engine can compact with its usual sizes.
 const AmpleReserve = 1536 << 20
 
+// DefaultReserve returns the disk reserve for a disk of the given size.
+func DefaultReserve(size uint64) uint64 { return min(size/4, AmpleReserve) }
+
 const (
 	// compactionWrites is the category with which Pebble creates the tables of a compaction.
 	compactionWrites vfs.DiskWriteCategory = "pebble-compaction"

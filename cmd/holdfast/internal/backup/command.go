@@ -256,7 +256,7 @@ func (s *commands) createInStream(ctx context.Context, w *creation, place string
 	} else if s.streams.OutTerminal {
 		return written{}, exit.Usagef("redirect it to a file or another program", "a backup cannot be shown on a terminal")
 	}
-	out := &stream{bufio.NewWriterSize(interruptibleWriter{ctx, to}, backup.BufferSize)}
+	out := &stream{bufio.NewWriterSize(exit.InterruptibleWriter(ctx, to), backup.BufferSize)}
 	r, err := w.write(ctx, out)
 	if err == nil {
 		err = out.Flush()

@@ -28,16 +28,21 @@ func decodeRecord(e *backup.Entry) (*etcdpb.Record, error) {
 // count verifies a record of a keyspace, and counts it. Each keyspace has one with its revision.
 func (r *restored) count(e *backup.Entry) error {
 	record, err := decodeRecord(e)
+	r.countRecord(record)
+	return err
+}
+
+func (r *restored) countRecord(record *etcdpb.Record) {
 	if record.GetQuota() != 0 || record.GetRetentionMs() != 0 {
 		r.hasKeyspaceSettings = true
 	}
+	r.largestValue = max(r.largestValue, len(record.GetKv().GetValue()))
 	switch {
 	case record.GetKv() != nil:
 		r.KeyspaceKeys++
 	case record.GetRevision() != 0:
 		r.Keyspaces++
 	}
-	return err
 }
 
 // andKeyspaces continues a sentence about the keys. It is empty if there are no keyspaces.
@@ -62,7 +67,7 @@ func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
 			"set them again after `holdfast cluster upgrade`", t.level)
 	}
 	if t.level >= feature.LevelKeyspaces {
-		return nil
+		return keyspaces.CheckValueSize(r.result.largestValue, t.level)
 	}
 	return rejection(fmt.Sprintf("the backup has %s of etcd's API, which requires feature level %d, and the cluster has level %d",
 		plural.Of(r.result.Keyspaces, "keyspace"), feature.LevelKeyspaces, max(t.level, feature.LevelFirst)), upgradeHint)
@@ -76,7 +81,7 @@ func (r *restoration) restoreKeyspaces(ctx context.Context, to *client.Restore) 
 
 // replaceKeyspaces writes the keyspaces into a cluster that is in use.
 func (r *restoration) replaceKeyspaces(ctx context.Context) error {
-	return r.loadKeyspaces(ctx, keyspaces.Loader{Client: r.client, Replace: true}, func(l *keyspaces.Loader) error {
+	return r.loadKeyspaces(ctx, keyspaces.Loader{Client: r.client, Replace: true, RaiseRevision: true}, func(l *keyspaces.Loader) error {
 		_, err := l.Finish(ctx)
 		return err
 	})
@@ -87,15 +92,14 @@ func (r *restoration) loadKeyspaces(ctx context.Context, template keyspaces.Load
 	if r.result.Keyspaces == 0 {
 		return nil
 	}
-	live := r.streams.Live()
-	defer live.End()
+	progress := r.newKeyspaceProgress()
+	defer progress.End()
 	var l keyspaces.Loader
 	defer func() {
 		if err != nil && l.Name != "" {
 			err = fmt.Errorf("keyspace %s: %w", l.Name, err)
 		}
 	}()
-	keys, began := 0, time.Now()
 	for e, err := range r.from.entries(ctx, false) {
 		if err != nil {
 			return err
@@ -116,20 +120,30 @@ func (r *restoration) loadKeyspaces(ctx context.Context, template keyspaces.Load
 		if err != nil {
 			return err
 		}
-		if l.Replace && record.Revision != 0 {
-			// Only the old cluster's revision needs the gap of a floor. If every update added it to
-			// the keyspace's own revision, that would outrun the clock.
-			record.Revision = keyspace.Floor(record.Revision, uint64(max(time.Now().UnixMicro(), 0)))
-		}
 		if err := l.Add(ctx, record); err != nil {
 			return err
 		}
-		if record.Kv != nil {
-			keys++
-		}
-		if keys%restoreKeys == 1 && time.Since(began) > time.Second {
-			live.Show("", fmt.Sprintf("restored %s of %s in keyspaces", style.Count(int64(keys)), style.CountOf(r.result.KeyspaceKeys, "key")))
-		}
+		progress.count(record)
 	}
 	return end(&l)
+}
+
+// keyspaceProgress shows how many keys of keyspaces have been restored.
+type keyspaceProgress struct {
+	*style.Live
+	keys, total int
+	began       time.Time
+}
+
+func (r *restoration) newKeyspaceProgress() *keyspaceProgress {
+	return &keyspaceProgress{Live: r.streams.Live(), total: r.result.KeyspaceKeys, began: time.Now()}
+}
+
+func (p *keyspaceProgress) count(record *etcdpb.Record) {
+	if record.Kv != nil {
+		p.keys++
+	}
+	if p.keys%restoreKeys == 1 && time.Since(p.began) > time.Second {
+		p.Show("", fmt.Sprintf("restored %s of %s in keyspaces", style.Count(int64(p.keys)), style.CountOf(p.total, "key")))
+	}
 }

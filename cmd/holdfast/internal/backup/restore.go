@@ -32,13 +32,16 @@ type restoreOptions struct {
 	connection
 	at, fromCluster             string
 	update, skipUsers, skipTTLs bool
+	// keyspace, if set, is the only thing to restore, and as is the name that it gets.
+	keyspace, as string
+	replace      bool
 }
 
 func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
 		Use:   "restore DIR|FILE|-",
-		Short: "Restore a backup into a new cluster",
+		Short: "Restore a backup into a new cluster, or one keyspace into any cluster",
 		Long: "Restore a backup into a new, empty cluster, which may have different nodes and a different number of partitions.\n" +
 			"Keys get the TTLs that they had left, keyspaces their keys and leases, and users their permissions and credentials.\n" +
 			"The whole backup is verified before anything is written. The cluster rejects other clients until the restore has\n" +
@@ -46,12 +49,19 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 			"With --update, the cluster may also be one that was restored from an earlier backup of the same cluster. It then\n" +
 			"receives the writes and deletes since that backup, which overwrite its own changes to those keys. If some of the\n" +
 			"backups in between are missing, the cluster is made equal to the backup, and keys that only the cluster has are\n" +
-			"deleted. Each keyspace of the backup replaces the one with its name.",
+			"deleted. Each keyspace of the backup replaces the one with its name.\n\n" +
+			"With --keyspace, only that keyspace is restored, into a cluster that keeps serving everything else.",
 		Example: "  holdfast backup restore /var/backups/holdfast\n" +
 			"  holdfast backup restore /var/backups/holdfast --at 2006-01-02T15:04:05Z     # the newest one at this time\n" +
+			"  holdfast backup restore /var/backups/holdfast --keyspace k8s --replace\n" +
 			"  zstd -dc all.backup.zst | holdfast backup restore -",
 		Args: exit.Args(1, 1),
-		RunE: func(c *cobra.Command, args []string) error { return s.restore(c.Context(), &o, args[0]) },
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.checkKeyspaceFlags(c.Flags()); err != nil {
+				return err
+			}
+			return s.restore(c.Context(), &o, args[0])
+		},
 	}
 	o.AddFlags(c, endpoints, connect.StallTimeout, connect.StallTimeoutHelp)
 	c.Flags().StringVar(&o.at, "at", "", "restore an earlier backup from the directory, selected by name or time")
@@ -59,7 +69,10 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	c.Flags().StringVar(&o.fromCluster, "from-cluster", "", "if the directory has backups of several clusters: the ID or name of the one to restore")
 	c.Flags().BoolVar(&o.skipUsers, "skip-users", false, "do not restore users, grants and revocations")
 	c.Flags().BoolVar(&o.skipTTLs, "skip-ttls", false, "restore expiring keys as permanent ones")
-	config.Argument(c.Flags(), "at", "update", "from-cluster", "skip-users", "skip-ttls")
+	c.Flags().StringVar(&o.keyspace, "keyspace", "", "restore only this keyspace of etcd's API")
+	c.Flags().StringVar(&o.as, "as", "", "restore the keyspace under this name")
+	c.Flags().BoolVar(&o.replace, "replace", false, "delete the keys and leases that the keyspace has now")
+	config.Argument(c.Flags(), "keyspace", "as", "replace", "at", "update", "from-cluster", "skip-users", "skip-ttls")
 	return c
 }
 
@@ -79,12 +92,17 @@ type restored struct {
 	// which Keys and Bytes do not include.
 	Keyspaces    int `json:"keyspaces,omitempty"`
 	KeyspaceKeys int `json:"keyspace_keys,omitempty"`
+	// Keyspace is the name under which a single keyspace was restored, and Revision its new revision.
+	Keyspace string `json:"keyspace,omitempty"`
+	Revision int64  `json:"revision,omitempty"`
 	// Users counts the names in the cluster's list, if that was restored.
 	Users    int      `json:"users,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 
 	// hasKeyspaceSettings is set if a keyspace has a quota or a retention time.
 	hasKeyspaceSettings bool
+	// largestValue is the size of the largest value in a keyspace.
+	largestValue int
 }
 
 // restoration is one run of `backup restore`.
@@ -105,6 +123,9 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 	}
 	r, c := &restoration{restoreOptions: o, streams: s.streams}, choice{at: o.at, cluster: o.fromCluster}
 	run := r.write
+	if o.keyspace != "" {
+		run = r.restoreKeyspace
+	}
 	if o.update {
 		t, err := r.target(ctx)
 		if err != nil {
@@ -128,6 +149,8 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 	switch {
 	case *s.format == style.JSON:
 		return style.PrintJSON(s.streams.Out, r.result)
+	case r.result.Keyspace != "":
+		s.streams.Data("restored %s into keyspace %s, at revision %d", style.CountOf(r.result.KeyspaceKeys, "key"), r.result.Keyspace, r.result.Revision)
 	case r.result.Before:
 		s.streams.Data("the cluster already has this backup: nothing was changed")
 	case r.result.Updated:
@@ -153,7 +176,7 @@ func (r *restoration) explainFailure(ctx context.Context, err error, place strin
 		return exit.With(exit.Unknown, fmt.Errorf("the restore of %s was interrupted", what), "repeat the command to continue")
 	}
 	err = r.explain(err, "restore "+what)
-	if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied {
+	if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied && e.Code != exit.NotFound {
 		return exit.With(e.Code, e.Err, "repeat the command to continue; "+outcome.ReachableHint)
 	}
 	return err
@@ -228,6 +251,8 @@ func (r *restoration) explainRejection(ctx context.Context, err error) error {
 	case (backup.Series{r.from.last()}).Produced(t.origin):
 		return exit.With(exit.Denied, fmt.Errorf("cannot restore the backup of %s: the cluster has keys from another backup of the same cluster (nothing was written)",
 			r.result.Time.Format(time.RFC3339)), "restore into a new cluster, or bring this one up to date with --update")
+	case r.result.Keyspaces > 0:
+		return exit.With(exit.Denied, r.explain(err, "restore the backup"), "restore into a new cluster, or restore a single keyspace with --keyspace")
 	}
 	return err
 }

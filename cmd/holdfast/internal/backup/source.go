@@ -98,8 +98,7 @@ func (s *commands) open(ctx context.Context, place string, c choice) (*source, e
 		err = fmt.Errorf("cannot restore %s: %w (nothing was written)", displayName(place), err)
 	}
 	if errors.Is(err, backup.ErrNotBackup) {
-		err = exit.With(exit.Code(err), err, "`holdfast import` reads exports and CSV; from etcd it reads the output of "+
-			"`etcdctl get --prefix \"\" -w json`, but no snapshot")
+		err = exit.With(exit.Code(err), err, "`holdfast import` reads exports and CSV, and `holdfast import --keyspace NAME` a snapshot of etcd")
 	}
 	return from, err
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/tempfile"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
@@ -39,16 +40,6 @@ func displayName(place string) string {
 	return place
 }
 
-// interruptibleWriter stops waiting for a stalled reader when ctx ends.
-type interruptibleWriter struct {
-	ctx context.Context
-	to  io.Writer
-}
-
-func (w interruptibleWriter) Write(p []byte) (int, error) {
-	return exit.Interruptible(w.ctx, func() (int, error) { return w.to.Write(p) })
-}
-
 // scanStream reads and verifies the backup in a stream, and writes a copy to copyTo.
 func (s *commands) scanStream(ctx context.Context, place string, copyTo io.Writer) (*backup.File, error) {
 	return exit.Interruptible(ctx, func() (*backup.File, error) {
@@ -73,7 +64,7 @@ type spool struct {
 }
 
 func newSpool() (*spool, error) {
-	f, err := createAnonymous()
+	f, err := tempfile.Create(os.TempDir())
 	if err != nil {
 		return nil, spoolError(err)
 	}

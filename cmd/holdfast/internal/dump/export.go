@@ -21,20 +21,31 @@ import (
 
 func (s *commands) exportCommand() *cobra.Command {
 	var prefix string
+	var one keyspaceExport
 	c := &cobra.Command{
 		Use:   "export",
-		Short: "Write all keys as JSON Lines",
+		Short: "Write all keys as JSON Lines, or a keyspace as a snapshot of etcd",
 		Long: "Write a consistent snapshot of all keys, in order, as JSON Lines with key, value and version. A key that expires\n" +
 			"also has ttl_ms, and leased if it belongs to a lease. Data that is not UTF-8 is written as {\"base64\":\"...\"}. The keys\n" +
-			"of lock holders and waiters are left out, and so are the keyspaces of etcd's API. `holdfast import` reads the output.",
+			"of lock holders and waiters are left out, and so are the keyspaces of etcd's API. `holdfast import` reads the output.\n\n" +
+			"With --keyspace, write that keyspace as a file for `etcdutl snapshot restore`, with its revisions and leases. The file\n" +
+			"is built in TMPDIR. See docs/etcd-migration.md.",
 		Example: "  holdfast export > all.jsonl\n" +
-			"  holdfast export --prefix user | jq -r .key",
+			"  holdfast export --prefix user | jq -r .key\n" +
+			"  holdfast export --keyspace k8s --from-backup /var/backups/holdfast > k8s.db",
 		Args: exit.Args(0, 0),
 	}
 	conn := s.addConnectionFlags(c)
 	c.Flags().StringVar(&prefix, "prefix", "", "export only keys with this prefix")
 	config.Argument(c.Flags(), "prefix")
+	one.addFlags(c.Flags())
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		if err := one.checkFlags(c.Flags()); err != nil {
+			return err
+		}
+		if one.name != "" {
+			return s.exportKeyspace(c.Context(), conn, &one)
+		}
 		return conn.WithClient(func(cl *client.Client) error { return s.export(c.Context(), cl, conn, prefix) })
 	}
 	return c
@@ -81,7 +92,7 @@ func (s *commands) export(ctx context.Context, cl *client.Client, conn *connect.
 	progress.End()
 	reportLockKeys(s.streams, locks)
 	if slices.ContainsFunc(snapshot.Parts(), func(p client.SnapshotPart) bool { return p.HasKeyspaces }) {
-		s.streams.Talk("warning: the export leaves out the cluster's keyspaces of etcd's API; `holdfast backup create` includes them")
+		s.streams.Talk("warning: the export leaves out the cluster's keyspaces of etcd's API; `holdfast backup create` includes them, and --keyspace exports one")
 	}
 	if ttlUnknown {
 		s.streams.Talk("warning: some nodes are too old to report TTLs, so keys that expire may be exported as permanent; update all nodes and export again")

@@ -31,11 +31,11 @@ func (s *commands) importCommand() *cobra.Command {
 			"and the header are detected; if they are ambiguous, the error names the flag to use. A file is checked completely\n" +
 			"before anything is written, a pipe is not. TTLs are applied, and the keys of locks are left out. An import can be\n" +
 			"repeated.\n\n" +
-			"With --keyspace, a dump of etcd fills an empty keyspace of etcd's API, and keeps its revisions, versions and leases.\n" +
-			"See docs/import.md.",
+			"With --keyspace, a snapshot or a dump of etcd fills a keyspace of etcd's API, and keeps its revisions, versions and\n" +
+			"leases. See docs/import.md.",
 		Example: "  holdfast import all.jsonl\n" +
 			"  etcdctl get --prefix \"\" -w json | holdfast import -\n" +
-			"  holdfast import --keyspace k8s etcd.json\n" +
+			"  holdfast import --keyspace k8s etcd.db\n" +
 			"  holdfast import users.csv --dry-run\n" +
 			"  holdfast import prices.csv --separator ';' --encoding windows-1252 --columns sku,price",
 		Args: exit.Args(1, 1),

@@ -22,6 +22,7 @@ type importFlags struct {
 	escapes, separator, encoding, columns string
 	keyspace                              string
 	header, noHeader, trimSpaces, dryRun  bool
+	replace                               bool
 	skipLines                             int
 	leaseTTL                              time.Duration
 }
@@ -39,8 +40,9 @@ func addImportFlags(c *cobra.Command) *importFlags {
 	set.BoolVar(&f.trimSpaces, "trim-spaces", false, "remove spaces around the fields of CSV (default: if the header and all rows have a space after the separator)")
 	set.StringVar(&f.escapes, "escapes", "", "what a backslash between quotes means in CSV: redis (\\n, \\xff and others, as redis-cli writes it) or none")
 	set.DurationVar(&f.leaseTTL, "lease-ttl", 0, "TTL for leased keys whose TTL is not in the file, as in dumps of etcd (default: leave them out)")
-	set.StringVar(&f.keyspace, "keyspace", "", "load a dump of etcd into this keyspace of etcd's API, with its revisions and leases")
-	config.Argument(set, "keyspace", "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
+	set.StringVar(&f.keyspace, "keyspace", "", "load a snapshot or a dump of etcd into this keyspace of etcd's API, with its revisions and leases")
+	set.BoolVar(&f.replace, "replace", false, "delete the keys and leases that the keyspace has now, and raise its revision")
+	config.Argument(set, "keyspace", "replace", "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
 	return f
 }
 
@@ -59,6 +61,8 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 		return s, exit.Usagef("example: --skip-lines 2", "--skip-lines must not be negative, got %d", f.skipLines)
 	case f.set.Changed("lease-ttl") && (f.leaseTTL < time.Millisecond || f.leaseTTL > kvop.MaxTTL):
 		return s, exit.Usagef("example: --lease-ttl 60s", "--lease-ttl must be between 1ms and %v, got %v", kvop.MaxTTL, f.leaseTTL)
+	case f.replace && !f.set.Changed("keyspace"):
+		return s, exit.Usagef("leave it out: ordinary keys are always replaced", "--replace requires --keyspace")
 	case f.noHeader:
 		o.Header = pairfile.No
 	}
@@ -81,7 +85,7 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 	if o.Records {
 		err = f.checkKeyspace()
 	}
-	return importSource{name: name, options: o, leaseTTL: f.leaseTTL, keyspace: f.keyspace}, err
+	return importSource{name: name, options: o, leaseTTL: f.leaseTTL, keyspace: f.keyspace, replace: f.replace}, err
 }
 
 // checkKeyspace validates --keyspace, and rejects the flags that do not apply to it.
@@ -91,7 +95,7 @@ func (f *importFlags) checkKeyspace() error {
 	}
 	for _, name := range []string{"separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "ttl", "keep-ttl"} {
 		if f.set.Changed(name) {
-			return exit.Usagef("leave it out", "--%s does not apply to --keyspace, which loads a dump of etcd as it is", name)
+			return exit.Usagef("leave it out", "--%s does not apply to --keyspace, which loads etcd's data as it is", name)
 		}
 	}
 	return nil

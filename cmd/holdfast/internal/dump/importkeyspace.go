@@ -5,56 +5,100 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
-// importKeyspace is `import --keyspace`. It checks a regular file completely before it writes.
-func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, source importSource, in io.Reader, dryRun bool) error {
-	ahead := readAhead(in)
-	if ahead == nil {
-		in = interruptible(ctx, in)
+// importKeyspace is `import --keyspace`. It checks the input completely before it writes, except
+// for a dump in a pipe that replaces nothing.
+func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, flags importSource, in io.Reader, dryRun bool) error {
+	progress := s.counted("imported")
+	defer progress.End()
+	steps := showBytes(progress.Live)
+	source := &keyspaceSource{importSource: flags}
+	in, isSnapshot, err := openKeyspaceInput(ctx, in, flags.replace, steps)
+	if err != nil {
+		return source.rejection(err)
 	}
-	if dryRun {
-		ahead = in
+	source.dump = in
+	file, isFile := in.(*os.File)
+	if isFile {
+		defer file.Close()
 	}
-	if ahead != nil {
-		checked := &keyspaceSource{importSource: source}
-		if err := checked.read(ctx, ahead, func(*etcdpb.Record) error { return nil }); err != nil {
+	if isSnapshot {
+		source.snapshot, err = snapfile.Open(ctx, file, steps)
+		if err != nil {
+			return source.rejection(err)
+		}
+		defer source.snapshot.Close()
+	}
+	if isFile || dryRun {
+		checked := *source
+		if isFile {
+			checked.dump = readAhead(file)
+		}
+		if err := checked.read(ctx, "checking", func(*etcdpb.Record) error { return nil }); err != nil {
 			return checked.rejection(err)
 		}
+		progress.End()
 		if dryRun {
-			return s.reportKeyspace(checked, true)
+			return s.reportKeyspace(&checked, true)
+		}
+		if err := checkValueSize(ctx, conn, checked.largestValue); err != nil {
+			return err
 		}
 	}
-	return conn.WithClient(func(cl *client.Client) error {
-		return s.loadKeyspace(ctx, cl, conn, &keyspaceSource{importSource: source}, in)
-	})
+	return conn.WithClient(func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
+}
+
+// checkValueSize asks the nodes for the feature level, if the largest value depends on it.
+func checkValueSize(ctx context.Context, conn *connect.Options, size int) error {
+	if size <= keyspace.DefaultRequest {
+		return nil
+	}
+	ctx, err := connect.WithTLS(ctx, conn.TLSDir, conn.TokenFile, false)
+	if err != nil {
+		return err
+	}
+	var level uint32
+	for _, r := range nodestatus.Query(ctx, conn.Endpoints) {
+		level = max(level, r.Status.GetLevel())
+	}
+	return keyspaces.CheckValueSize(size, level)
 }
 
 // rejection explains why the input could not be read, before anything was written.
 func (s *keyspaceSource) rejection(err error) error {
-	if errors.Is(err, pairfile.ErrNotEtcd) {
-		return exit.Usagef("--keyspace reads only that; other files can be imported without it, as ordinary keys",
-			"cannot import %s: %w (nothing was written)", s.name, err)
+	failure := fmt.Errorf("cannot import %s: %w (nothing was written)", s.name, err)
+	switch {
+	case errors.Is(err, pairfile.ErrNotEtcd):
+		return exit.Usagef("--keyspace reads only those; other files can be imported without it, as ordinary keys", "%w", failure)
+	case errors.Is(err, snapfile.ErrNoSpace):
+		return exit.With(exit.Failure, failure, scratchHint+", or import an uncompressed file")
+	case errors.Is(err, snapfile.ErrDamaged), errors.Is(err, snapfile.ErrForeign), errors.Is(err, snapfile.ErrInUse):
+		return exit.With(exit.Denied, failure, "`etcdctl snapshot save FILE` makes a new snapshot")
+	case s.snapshot != nil && !errors.Is(err, context.Canceled):
+		return exit.With(exit.Denied, failure, "correct that in etcd, and save a new snapshot")
 	}
 	return s.failure(err, 0)
 }
 
-func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *connect.Options, source *keyspaceSource, in io.Reader) error {
-	l := &keyspaces.Loader{Client: cl, Name: source.keyspace}
-	progress := s.counted("imported")
-	defer progress.End()
+func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *connect.Options, source *keyspaceSource, progress *counter) error {
+	l := &keyspaces.Loader{Client: cl, Name: source.keyspace, Replace: source.replace, RaiseRevision: source.replace}
 	var unwritten error
-	err := source.read(ctx, in, func(r *etcdpb.Record) error {
-		if r.Kv != nil {
+	err := source.read(ctx, "importing", func(r *etcdpb.Record) error {
+		if r.Kv != nil && source.snapshot == nil {
 			progress.show(source.keys)
 		}
 		unwritten = l.Add(ctx, r)
@@ -70,7 +114,7 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 	switch {
 	case errors.Is(unwritten, keyspaces.ErrNotEmpty):
 		return exit.With(exit.Denied, fmt.Errorf("cannot %s: %w (nothing was written)", what, unwritten),
-			"import under another name, and serve that one with --etcd-listen; `holdfast keyspace list` shows the names in use")
+			"import under another name, or delete them with --replace; `holdfast keyspace list` shows the names in use")
 	case unwritten != nil && !l.Begun() && outcome.KindOf(conn.Classify(unwritten)) != outcome.Unknown:
 		return conn.ExplainWrite(unwritten, what)
 	case err != nil && unwritten == nil && !l.Begun():
@@ -82,14 +126,20 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 			err = conn.Classify(unwritten)
 		}
 		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import; "+closed)
+	case source.replace:
+		s.streams.Talk("note: the file has revision %d, which was raised so that clients discard their caches; the keys have kept theirs", dumped)
 	case source.revision > dumped:
-		s.streams.Talk("note: the dump has revision %d, but the revision of a keyspace never goes back; the keys have kept theirs", dumped)
+		s.streams.Talk("note: the file has revision %d, but the revision of a keyspace never goes back; the keys have kept theirs", dumped)
 	}
 	return s.reportKeyspace(source, false)
 }
 
 func (s *commands) reportKeyspace(source *keyspaceSource, dryRun bool) error {
 	source.report(s.streams)
+	if source.snapshot != nil && !source.snapshot.HasChecksum {
+		s.streams.Talk("warning: the file has no checksum, so damaged values would go unnoticed; " +
+			"a copy from etcd's data directory may also lack the last writes, unless etcd had stopped cleanly")
+	}
 	text := fmt.Sprintf("%s and %s into keyspace %s, at revision %d",
 		style.CountOf(source.keys, "key"), style.CountOf(source.leases, "lease"), source.keyspace, source.revision)
 	if dryRun {

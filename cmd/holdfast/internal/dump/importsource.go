@@ -24,8 +24,10 @@ type importSource struct {
 	leaseTTL time.Duration
 	// expiry applies to the keys that have neither a TTL nor a lease in the file.
 	expiry keyops.Expiry
-	// keyspace, if set, receives the records of a dump of etcd.
+	// keyspace, if set, receives the records of a snapshot or a dump of etcd.
 	keyspace string
+	// replace deletes what the keyspace has.
+	replace bool
 }
 
 // importSummary describes the part of a file that has been read.

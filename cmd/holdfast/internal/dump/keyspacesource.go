@@ -8,19 +8,29 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
-// keyspaceSource decides which records of a dump of etcd go into a keyspace. It reads one input.
+// keyspaceSource decides which records of a snapshot or a dump go into a keyspace. It reads once.
 type keyspaceSource struct {
 	importSource
 	importSummary
-	leases   int
-	revision int64
+	// snapshot is the input if it is set, and dump otherwise.
+	snapshot *snapfile.File
+	dump     io.Reader
+
+	leases       int
+	revision     int64
+	largestValue int
 	// known has the leases that have been seen so far.
-	known map[int64]leaseOrigin
+	known    map[int64]leaseOrigin
+	attached map[int64]leaseSize
 }
+
+// leaseSize is the number and the size of the keys of a lease.
+type leaseSize struct{ keys, bytes int32 }
 
 // leaseOrigin says where the TTL of a lease comes from.
 type leaseOrigin uint8
@@ -32,22 +42,28 @@ const (
 	leaseMissing
 )
 
-// read passes the records to add, each lease before its keys. It stops at the first error.
-func (s *keyspaceSource) read(ctx context.Context, in io.Reader, add func(*etcdpb.Record) error) error {
-	r := pairfile.NewReader(in, s.options)
+// read passes the records to add, each lease before its keys. It stops at the first error. step
+// names the activity for the progress of a snapshot.
+func (s *keyspaceSource) read(ctx context.Context, step string, add func(*etcdpb.Record) error) error {
 	s.known = map[int64]leaseOrigin{}
+	s.attached = map[int64]leaseSize{}
+	pass := func(r *etcdpb.Record) error {
+		records, err := s.admit(r)
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = add(records[i])
+		}
+		return err
+	}
+	if s.snapshot != nil {
+		return s.snapshot.Records(ctx, step, pass)
+	}
+	r := pairfile.NewReader(s.dump, s.options)
 	for p, err := range r.Pairs() {
 		if err = cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}
-		records, err := s.admit(p.Record)
-		if err != nil {
+		if err := pass(p.Record); err != nil {
 			return fmt.Errorf("line %d: %w", p.Line, err)
-		}
-		for _, record := range records {
-			if err := add(record); err != nil {
-				return err
-			}
 		}
 	}
 	s.layout = r.Layout
@@ -83,7 +99,23 @@ func (s *keyspaceSource) admit(r *etcdpb.Record) (records []*etcdpb.Record, err 
 	}
 	if r.Kv != nil {
 		s.keys++
+		s.largestValue = max(s.largestValue, len(r.Kv.Value))
 	}
 	s.revision = max(s.revision, r.Revision, r.Kv.GetModRevision())
-	return append(records, r), nil
+	return append(records, r), s.attach(r.Kv)
+}
+
+// attach counts a key for its lease, so that a lease with too many is found before the load begins.
+func (s *keyspaceSource) attach(kv *etcdpb.KeyValue) error {
+	if kv.GetLease() == 0 {
+		return nil
+	}
+	size := s.attached[kv.Lease]
+	size.keys++
+	size.bytes += int32(len(kv.Key))
+	s.attached[kv.Lease] = size
+	if limits := keyspace.DefaultLimits(); int(size.keys) > limits.Deleted || int(size.bytes) > limits.Result {
+		return fmt.Errorf("lease %016x has more than %d keys, or more than %d MiB of them", kv.Lease, limits.Deleted, limits.Result>>20)
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package exit
 import (
 	"context"
 	"errors"
+	"io"
 )
 
 // ErrInterrupted means that a command stopped waiting because its context had ended.
@@ -27,4 +28,18 @@ func Interruptible[T any](ctx context.Context, call func() (T, error)) (T, error
 	case <-ctx.Done():
 		return none, ErrInterrupted
 	}
+}
+
+// InterruptibleWriter returns a writer that stops waiting for a stalled reader when ctx ends.
+func InterruptibleWriter(ctx context.Context, to io.Writer) io.Writer {
+	return interruptibleWriter{ctx, to}
+}
+
+type interruptibleWriter struct {
+	ctx context.Context
+	to  io.Writer
+}
+
+func (w interruptibleWriter) Write(p []byte) (int, error) {
+	return Interruptible(w.ctx, func() (int, error) { return w.to.Write(p) })
 }

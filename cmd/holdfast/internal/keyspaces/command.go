@@ -97,6 +97,25 @@ func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
 	return all, err
 }
 
+// find returns a keyspace that is in the list.
+func (s *commands) find(ctx context.Context, name string) (listed, error) {
+	found, err := s.list(ctx, name)
+	if err != nil {
+		return listed{}, err
+	}
+	if len(found) == 0 {
+		return listed{}, exit.With(exit.NotFound, fmt.Errorf("there is no keyspace %s", name), listHint)
+	}
+	return found[0], nil
+}
+
+// CheckExists returns an error unless a keyspace has been served or written to.
+func CheckExists(ctx context.Context, conn *connect.Options, name string) error {
+	s := &commands{Options: *conn}
+	_, err := s.find(ctx, name)
+	return err
+}
+
 func (s *commands) listCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
@@ -161,14 +180,10 @@ func (s *commands) drop(ctx context.Context, name string, accepted bool) error {
 	if err := keyspace.CheckName(name); err != nil {
 		return exit.Usagef(listHint, "%w", err)
 	}
-	found, err := s.list(ctx, name)
+	k, err := s.find(ctx, name)
 	if err != nil {
 		return err
 	}
-	if len(found) == 0 {
-		return exit.With(exit.NotFound, fmt.Errorf("there is no keyspace %s", name), listHint)
-	}
-	k := found[0]
 	contents := style.CountOf(int(k.Keys), "key") + " and " + style.CountOf(int(k.Leases), "lease")
 	if !accepted {
 		return exit.Usagef("to delete them, repeat the command with --accept-data-loss", "keyspace %s has %s (nothing was changed)", name, contents)

@@ -5,12 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
 // loadRecords and loadBytes bound one command of a load. A larger record gets a command to itself.
@@ -45,7 +50,7 @@ func checkReply(reply *etcdpb.Reply) (*etcdpb.Reply, error) {
 	case etcdpb.Failure_NOT_EMPTY:
 		return nil, ErrNotEmpty
 	case etcdpb.Failure_OTHER_LOAD:
-		return nil, errors.New("another import, update or drop of the keyspace has taken over")
+		return nil, errors.New("another import, restore or drop of the keyspace has taken over")
 	case etcdpb.Failure_TOO_MANY_KEYSPACES:
 		return nil, errors.New("the partition of the keyspace has too many other keyspaces")
 	case etcdpb.Failure_TOO_MANY_LEASES:
@@ -54,6 +59,16 @@ func checkReply(reply *etcdpb.Reply) (*etcdpb.Reply, error) {
 		return nil, errors.New("a lease has more keys than a keyspace allows")
 	}
 	return nil, fmt.Errorf("the keyspace has rejected the request: %v", reply.Failure)
+}
+
+// CheckValueSize returns an error if a load would fail halfway, because the cluster's feature level
+// does not allow its largest value.
+func CheckValueSize(size int, level uint32) error {
+	if size <= keyspace.DefaultRequest || level != feature.LevelKeyspaces {
+		return nil
+	}
+	return exit.With(exit.Denied, fmt.Errorf("a value of %s requires feature level %d, and the cluster has level %d (nothing was written)",
+		style.Size(int64(size)), feature.LevelQuotas, level), "upgrade its nodes, and run `holdfast cluster upgrade`")
 }
 
 // Loader fills one keyspace, which serves no clients meanwhile. It sends nothing before it has a
@@ -69,6 +84,9 @@ type Loader struct {
 	ID uint64
 	// Replace deletes what the keyspace has. Otherwise that is an ErrNotEmpty.
 	Replace bool
+	// RaiseRevision continues above any revision that the source of the records can have reached
+	// since, so that clients discard their caches.
+	RaiseRevision bool
 
 	begun   bool
 	records []*etcdpb.Record
@@ -80,6 +98,11 @@ func (l *Loader) Begun() bool { return l.begun }
 
 // Add adds a record. A lease must precede its keys.
 func (l *Loader) Add(ctx context.Context, r *etcdpb.Record) error {
+	if l.RaiseRevision && r.Revision != 0 {
+		// The keyspace also stays above its own revision, but only the source's needs the gap of a
+		// floor. If every load added it to the keyspace's revision, that would outrun the clock.
+		r.Revision = keyspace.Floor(r.Revision, uint64(max(time.Now().UnixMicro(), 0)))
+	}
 	size := proto.Size(r)
 	if len(l.records) == loadRecords || l.size+size > loadBytes {
 		if err := l.Flush(ctx); err != nil {

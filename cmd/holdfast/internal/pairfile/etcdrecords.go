@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNotEtcd means that Options.Records is set, but the file is not a dump of etcd.
-var ErrNotEtcd = errors.New("this is not the complete output of `etcdctl get --prefix \"\" -w json`")
+var ErrNotEtcd = errors.New("this is not a snapshot of etcd, and not the complete output of `etcdctl get --prefix \"\" -w json`")
 
 // integers decodes the named fields of an object.
 func integers(fields object, names []string, into ...*int64) (err error) {

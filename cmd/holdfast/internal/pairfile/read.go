@@ -190,7 +190,11 @@ func (r *Reader) read(emit func(Pair) error) error {
 	if err != nil {
 		return err
 	}
-	if err := checkText(sample, encoding); err != nil {
+	err = checkText(sample, encoding)
+	if _, binary := errors.AsType[*AmbiguityError](err); binary && r.options.Records {
+		return ErrNotEtcd
+	}
+	if err != nil {
 		return err
 	}
 	all := io.MultiReader(bytes.NewReader(sample), text)
@@ -214,7 +218,7 @@ var otherFormats = []struct{ magic, what string }{
 	{"\xd0\xcf\x11\xe0", "this is an Excel workbook (.xls): save the sheet as CSV"},
 	{"\x28\xb5\x2f\xfd", "this is compressed with zstd: unpack it with zstd -d"},
 	{"\xfd7zXZ\x00", "this is compressed with xz: unpack it with xz -d"},
-	{"\x00\x00\x00\x00\x00\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00\xed\xda\x0c\xed", "this is a snapshot of etcd: restore it with etcdutl, start etcd on it, and " + useEtcdJSON},
+	{"\x00\x00\x00\x00\x00\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00\xed\xda\x0c\xed", "this is a snapshot of etcd: import it with --keyspace NAME; for ordinary keys, " + useEtcdJSON},
 	{`"ClusterID" : `, "this is the output of etcdctl with -w fields: " + useEtcdJSON},
 }
 
