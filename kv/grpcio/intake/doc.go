@@ -23,7 +23,7 @@
 //	          lock out the others.
 //	INTAKE-4  A message is not decoded if it exceeds the size limit of its method, or if its
 //	          elements would take too much memory. This covers every field, also those that are
-//	          added later.
+//	          added later. A compressed message counts with its uncompressed size.
 //	INTAKE-5  A rejected call or message never reaches its handler. The client is told so, and
 //	          why.
 //	INTAKE-6  A response counts as unsent until it is written or gRPC has dropped it, also if its

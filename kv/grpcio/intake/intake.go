@@ -33,6 +33,8 @@ type Config struct {
 	Limits func(fullMethod string) *Limits
 	// Status returns the gRPC error for a rejection.
 	Status func(*kvpb.Response) error
+	// Gzip accepts compressed requests. All limits also apply to their uncompressed sizes.
+	Gzip bool
 	// ReadBuffer is the size of each connection's read buffer.
 	ReadBuffer int
 	// Stalled is the time without progress after which a call may be ended to make room; 0 means 2
@@ -56,6 +58,10 @@ type Server struct{ *grpc.Server }
 func NewServer(cfg Config, options ...grpc.ServerOption) Server {
 	cfg.Stalled, cfg.Grace = cmp.Or(cfg.Stalled, 2*time.Second), cmp.Or(cfg.Grace, 5*time.Second)
 	in := &Intake{cfg: cfg}
+	if cfg.Gzip {
+		//lint:ignore SA1019 Its replacement is global. gRPC supports this option throughout version 1.
+		options = append(slices.Clip(options), grpc.RPCDecompressor(deferredGzip{}))
+	}
 	return Server{grpc.NewServer(append(slices.Clip(options),
 		grpc.Creds(handshaker{cfg.Credentials, in}), grpc.ReadBufferSize(0), grpc.InTapHandle(in.open),
 		grpc.ForceServerCodecV2(codec{}), grpc.StreamInterceptor(interceptStream), grpc.UnknownServiceHandler(unknownMethod),

@@ -59,6 +59,9 @@ func LinkOf(ctx context.Context) *Link {
 	return nil
 }
 
+// Conn returns the connection from Config.Credentials.
+func (l *Link) Conn() net.Conn { return l.conn.Conn }
+
 // RemoteAddr returns the address of the client.
 func (l *Link) RemoteAddr() net.Addr { return l.conn.RemoteAddr() }
 

@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -41,12 +42,29 @@ func (codec) Unmarshal(data mem.BufferSlice, v any) error {
 // decode checks a message, charges it to the call and decodes it.
 func (c *call) decode(data mem.BufferSlice, into proto.Message) error {
 	in, size := c.conn.intake, data.Len()
+	compressed := in.cfg.Gzip && len(data) == 1 && isGzip(data[0].ReadOnlyData())
+	if compressed {
+		size = inflatedSize(data[0].ReadOnlyData())
+	}
 	if size > c.limits.Message {
 		return in.tooLarge(c.limits.Message)
 	}
-	if size > largeMessage {
+	if size > largeMessage || compressed && size > largeInflated {
 		c.limits.Budget.decoding.Lock()
 		defer c.limits.Budget.decoding.Unlock()
+	}
+	received := data.Len()
+	if compressed {
+		select {
+		case <-c.closed: // The calls that their clients have canceled must not pile up at the lock.
+			return context.Canceled
+		default:
+		}
+		message, err := inflate(data[0].ReadOnlyData())
+		if err != nil {
+			return in.malformed(into, err)
+		}
+		data = mem.BufferSlice{mem.SliceBuffer(message)}
 	}
 	whole := dial.Contiguous(data)
 	defer whole.Free()
@@ -55,24 +73,29 @@ func (c *call) decode(data mem.BufferSlice, into proto.Message) error {
 		return in.invalid("the message has too many requests, operations or keys: split it into several messages")
 	}
 	if err == nil {
-		if err := c.chargeDecoded(size, elements); err != nil {
+		if err := c.chargeDecoded(received, size-received+elements); err != nil {
 			return err
 		}
 		err = dial.Codec{}.Unmarshal(mem.BufferSlice{whole}, into)
 	}
 	if err != nil {
-		message := fmt.Sprintf("cannot decode the %s: %v", into.ProtoReflect().Descriptor().Name(), err)
-		return in.cfg.Status(&kvpb.Response{Code: kvpb.Code_INVALID, Reason: kvpb.Reason_MALFORMED_MESSAGE, Message: message})
+		return in.malformed(into, err)
 	}
 	return nil
 }
 
-// chargeDecoded replaces the charge for the frames of a message by the charge for its decoded form.
-func (c *call) chargeDecoded(size, elements int) error {
+func (in *Intake) malformed(m proto.Message, err error) error {
+	message := fmt.Sprintf("cannot decode the %s: %v", m.ProtoReflect().Descriptor().Name(), err)
+	return in.cfg.Status(&kvpb.Response{Code: kvpb.Code_INVALID, Reason: kvpb.Reason_MALFORMED_MESSAGE, Message: message})
+}
+
+// chargeDecoded replaces the charge for the frames of a message by the charge for its decoded form,
+// which takes growth bytes more than the size that was received.
+func (c *call) chargeDecoded(size, growth int) error {
 	in := c.conn.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !c.awaitDecoding(elements) {
+	if !c.awaitDecoding(growth) {
 		return in.tooManyCalls()
 	}
 	// The frames of a call are not told apart, so the rest keeps a proportional share of their
@@ -82,7 +105,7 @@ func (c *call) chargeDecoded(size, elements int) error {
 		frames = int(int64(c.frames) * int64(rest) / int64(c.unread))
 	}
 	c.unread = rest
-	c.hold(frames, c.decoded+size+elements)
+	c.hold(frames, c.decoded+size+growth)
 	return nil
 }
 
