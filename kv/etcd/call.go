@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -119,7 +118,7 @@ func readCall(check permissions) service.Call {
 // also returns the reply.
 func (c *call) execute(ctx context.Context, how service.Call, request proto.Message, forwarded bool) (r reply, err error) {
 	op, err := operation(c.name, request)
-	if err != nil || len(op.Value) > keyspace.DefaultRequest {
+	if err != nil || len(op.Value) > c.cfg.Requests.Bytes {
 		return r, errTooLarge
 	}
 	how.Bytes = 2 * len(op.Value) // the client copies the request
@@ -130,6 +129,9 @@ func (c *call) execute(ctx context.Context, how service.Call, request proto.Mess
 		}
 		return err
 	})
+	if exceedsLevel(len(op.Value), r, err) {
+		return reply{}, errLimitsNeedLevel
+	}
 	if err != nil {
 		return reply{}, statusOf(err)
 	}

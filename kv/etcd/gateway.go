@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// maxJSON bounds a JSON message, in which keys and values are base64.
-	maxJSON = 2 * maxMessage
+	// jsonObjectBytes is about the least memory that an object in a message takes once it is decoded.
+	jsonObjectBytes = 64
 	// jsonExpansion is how much more memory than its text a message is assumed to take.
 	jsonExpansion = 4
 )
@@ -79,7 +79,8 @@ func (sp *space) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 	case m.unary != nil:
 		err = x.serveUnary(ctx, m)
 	default:
-		// An error means that the connection is closed, which the next read or write reports.
+		// HTTP/2 is always full duplex. Any other error means that the connection is closed, which
+		// the next read or write reports.
 		_, _ = x.control.EnableFullDuplex(), x.control.SetReadDeadline(time.Time{})
 		if err = sp.serveStream(ctx, m, x); err == nil {
 			x.beginStream()
@@ -135,7 +136,7 @@ func (x *jsonExchange) Read(b []byte) (int, error) {
 	n, err := x.body.Read(b[:min(len(b), allowance)])
 	x.size += n
 	switch {
-	case x.size > maxJSON:
+	case x.size > x.space.cfg.Requests.maxJSON():
 		return 0, errTooLarge
 	case !x.held.Resize(max(jsonExpansion*x.size, int(x.held.Bytes()))): // the decoder keeps its buffer
 		return 0, errOverloaded
@@ -157,6 +158,10 @@ func (x *jsonExchange) RecvMsg(m any) error {
 	err := x.decoder.Decode(&text)
 	if _, isStatus := status.FromError(err); err == io.EOF || err != nil && isStatus {
 		return err
+	}
+	// Keys and values are base64, so they have no braces.
+	if bytes.Count(text, []byte("{")) > x.space.cfg.Requests.maxElements()/jsonObjectBytes {
+		return errTooLarge
 	}
 	if len(text) > allowance { // many empty elements take far more memory than their text
 		x.space.decoding.Lock()

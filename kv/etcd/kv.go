@@ -15,7 +15,7 @@ import (
 
 // apply executes a put, a deletion or a transaction.
 func (c *call) apply(ctx context.Context, op *etcdpb.RequestOp) (*etcdpb.ResponseOp, *etcdpb.ResponseHeader, error) {
-	err := failureError(keyspace.Check(op, keyspace.DefaultTxnOps))
+	err := failureError(keyspace.Check(op, c.cfg.Requests.TxnOps))
 	if err == nil {
 		err = c.checkLeases(ctx, auth.Write, leasesOf(nil, op)...)
 	}

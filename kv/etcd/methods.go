@@ -10,8 +10,6 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
-
-	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 )
 
 // method is a method of etcd's API (GATE-4).
@@ -159,42 +157,4 @@ func (sp *space) register() {
 		sp.port.GRPC.RegisterService(desc, nil)
 	}
 	healthpb.RegisterHealthServer(sp.port.GRPC, health.NewServer())
-}
-
-// maxMessage bounds a message of a client. Like etcd, the server reads somewhat more than it
-// accepts.
-const maxMessage = 2 << 20
-
-// maxIntakeShares keeps the budgets of a keyspace large enough for several of the largest messages,
-// and for thousands of calls.
-const maxIntakeShares = 8
-
-// intakeLimits returns the limits of each method, for one of a node's keyspaces. Watches and
-// renewals have budgets of their own, so that other calls cannot starve them.
-func intakeLimits(keyspaces int) func(fullMethod string) *intake.Limits {
-	const kib, mib = 1 << 10, 1 << 20
-	shares := min(keyspaces, maxIntakeShares)
-	shareOf := func(open, buffered int) *intake.Budget {
-		return &intake.Budget{Open: open / shares, Buffered: buffered / shares}
-	}
-	var (
-		call = &intake.Limits{
-			Budget: shareOf(256*mib, 128*mib), Call: 12 * kib, Message: maxMessage, Queued: maxMessage, Elements: 8 * mib,
-		}
-		watch = &intake.Limits{
-			Budget: shareOf(1024*mib, 32*mib), Streaming: true, Call: 32 * kib, Message: 64 * kib, Elements: 4 * kib,
-		}
-		keepAlive = &intake.Limits{
-			Budget: shareOf(512*mib, 32*mib), Streaming: true, Call: 40 * kib, Message: 4 * kib, Elements: 4 * kib,
-		}
-	)
-	return func(method string) *intake.Limits {
-		switch method {
-		case "/" + watchMethod:
-			return watch
-		case "/" + keepAliveMethod:
-			return keepAlive
-		}
-		return call
-	}
 }

@@ -99,6 +99,8 @@ type Config struct {
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.
 	MaxConns int
 	Limits   Limits
+	// Requests must be valid.
+	Requests RequestLimits
 	// LogSyncs and Applies are the histograms of the node's writes to its log and to its engine.
 	// Both may be nil.
 	LogSyncs, Applies prometheus.Metric
@@ -150,6 +152,7 @@ type space struct {
 func Start(cfg Config) *Server {
 	cfg.ProgressInterval = cmp.Or(cfg.ProgressInterval, DefaultProgressInterval)
 	cfg.Limits.setDefaults()
+	cfg.Requests.setDefaults()
 	s := &Server{cfg: cfg, requests: newRequestCounter()}
 	s.stopping, s.closed = cfg.Service.Lifetime()
 	for _, k := range cfg.Keyspaces {
@@ -191,7 +194,7 @@ func (sp *space) start(conns, memory *service.Pool) {
 	sp.port = grpcio.NewPort(grpcio.PortConfig{
 		Secure: cmp.Or(own, cfg.Secure), Diversion: cfg.Diversion, Conns: conns, Memory: memory,
 		Admission: service.Admission{MaxUnsent: int(memory.Size / 4), Timeout: requestTimeout, Metrics: cfg.Metrics, Drains: true},
-		Limits:    intakeLimits(len(sp.spaces)), Status: intakeStatus, HTTP: sp.gateway(),
+		Limits:    intakeLimits(len(sp.spaces), cfg.Requests), Status: intakeStatus, HTTP: sp.gateway(), HTTPClasses: plainClasses,
 		Logger: cfg.Logger.With("keyspace", string(sp.name)),
 	})
 	sp.register()

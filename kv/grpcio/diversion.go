@@ -10,6 +10,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/grpcio/bridge"
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
@@ -73,7 +74,12 @@ func (d *Diversion) admit(l *intake.Link) error {
 		if d.takeReturned(l) {
 			return service.ErrCutOff
 		}
-		sleep.For(d.health.leaving, connectDelay)
+		// A plain HTTP client may be a liveness probe with a timeout of a second, and has no other
+		// address to try.
+		until := time.Now().Add(connectDelay)
+		if c, ok := l.Conn().(*bridge.Conn); !ok || !c.BeginsPlain(until) {
+			sleep.For(d.health.leaving, time.Until(until))
+		}
 	}
 	context.AfterFunc(l.Context(), d.service.WhenCutOff(connectWindow, l.GoAway))
 	return nil

@@ -17,6 +17,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/grpcio/bridge"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -27,6 +28,8 @@ const (
 	// httpReadTimeout bounds the time in which an HTTP request must arrive, and httpIdleTimeout the
 	// time between two requests.
 	httpReadTimeout, httpIdleTimeout = 30 * time.Second, 10 * time.Minute
+	// peekBytes is enough for package intake to look ahead. Package bridge has the real read buffer.
+	peekBytes = 1 << 10
 	// acceptPause is the pause after a failure to accept a connection.
 	acceptPause = 50 * time.Millisecond
 )
@@ -44,13 +47,15 @@ type PortConfig struct {
 	// Limits and Status are as in intake.Config.
 	Limits func(fullMethod string) *intake.Limits
 	Status func(*kvpb.Response) error
-	// HTTP handles the requests of HTTP/1.1.
-	HTTP   http.Handler
-	Logger *slog.Logger
+	// HTTP handles the requests that are not gRPC calls. Over HTTP/2 they count as calls of the
+	// methods that bridge.Register derives from HTTPClasses.
+	HTTP        http.Handler
+	HTTPClasses []string
+	Logger      *slog.Logger
 }
 
 // Port serves a front end that has listeners of its own, each of which accepts both gRPC and
-// HTTP/1.1. Its connections are identified, bounded and supervised like those of the node's main
+// plain HTTP. Its connections are identified, bounded and supervised like those of the node's main
 // port, whichever protocol they speak.
 type Port struct {
 	// GRPC is where the front end registers its services, before it calls Serve.
@@ -75,8 +80,8 @@ func NewPort(cfg PortConfig) *Port {
 	p.conns.held.Join(cfg.Memory)
 	p.conns.held.Reclaim = func() { p.conns.closeSlowReaders(time.Now()) }
 	p.GRPC = intake.NewServer(intake.Config{
-		Credentials: identified{&handshaker{secure: cfg.Secure}}, Untrusted: unauthenticated,
-		Limits: cfg.Limits, Status: cfg.Status, ReadBuffer: dial.BufferBytes,
+		Credentials: identified{&handshaker{secure: cfg.Secure}, cfg.HTTPClasses}, Untrusted: unauthenticated,
+		Limits: cfg.Limits, Status: cfg.Status, ReadBuffer: peekBytes, Gzip: true,
 		Connected: func(l *intake.Link) error {
 			superviseLink(l)
 			return cfg.Diversion.admit(l)
@@ -94,6 +99,7 @@ func NewPort(cfg PortConfig) *Port {
 			return grpcpeer.NewContext(ctx, &grpcpeer.Peer{Addr: c.RemoteAddr(), AuthInfo: c.(*identifiedConn).client})
 		},
 	}
+	bridge.Register(p.GRPC, p.http, cfg.HTTPClasses)
 	return p
 }
 
@@ -129,8 +135,8 @@ func (p *Port) accept(l net.Listener, number int) {
 // dispatch performs the handshake of a connection, and passes it on according to its first bytes.
 func (p *Port) dispatch(raw net.Conn, listener int) error {
 	_ = raw.SetDeadline(time.Now().Add(dial.OpenTimeout)) // it fails if the connection is closed
-	// A client that offers both protocols is not a gRPC client.
-	conn, info, err := (&handshaker{secure: p.cfg.Secure, protocols: []string{"http/1.1", "h2"}}).ServerHandshake(raw)
+	// A client that offers both protocols may be a proxy, which can only forward gRPC over h2.
+	conn, info, err := (&handshaker{secure: p.cfg.Secure, protocols: []string{"h2", "http/1.1"}}).ServerHandshake(raw)
 	if err != nil {
 		return err
 	}
@@ -194,7 +200,11 @@ func (p *Port) Client(ctx context.Context) PortClient {
 func (p *Port) Origin(ctx context.Context, caller service.Caller, anonymous bool) (from service.Origin, ok bool) {
 	from = service.Origin{Caller: caller, Admission: &p.Admission, Conn: callConnOf(ctx)}
 	if d := p.cfg.Diversion; d != nil {
-		from.Returned = func() { d.noteReturned(intake.LinkOf(ctx)) }
+		from.Returned = func() {
+			if !bridge.IsPlain(ctx) { // A probe must not get its next connection refused.
+				d.noteReturned(intake.LinkOf(ctx))
+			}
+		}
 	}
 	return from, anonymous || connOf(ctx).use()
 }
@@ -211,11 +221,14 @@ type identifiedConn struct {
 func (c *identifiedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 // identified are the credentials for connections of type *identifiedConn.
-type identified struct{ *handshaker }
+type identified struct {
+	*handshaker
+	httpClasses []string
+}
 
 // ServerHandshake implements credentials.TransportCredentials.
-func (identified) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return c, c.(*identifiedConn).client, nil
+func (i identified) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return bridge.NewConn(c, i.httpClasses), c.(*identifiedConn).client, nil
 }
 
 // connQueue is a listener whose connections were accepted elsewhere.

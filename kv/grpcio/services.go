@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 
+	"github.com/holdfastdb/holdfast/kv/grpcio/bridge"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -63,7 +64,7 @@ func NewServer(s Services) *grpc.Server {
 
 const (
 	// maxHeaderBytes bounds the headers of a call.
-	maxHeaderBytes = 64 << 10
+	maxHeaderBytes = bridge.MaxHeaderBytes
 	// callWorkers is the number of goroutines that are reused for calls. Further calls get a new
 	// goroutine, which spends a sixth of a get's time on growing its stack.
 	callWorkers = 256

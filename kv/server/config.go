@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -65,6 +66,8 @@ type Config struct {
 	// of the progress notifications of their watches; 0 means the default of kv/etcd.
 	Etcd                 []Keyspace
 	EtcdProgressInterval time.Duration
+	// EtcdRequests bounds the requests that this node accepts from them.
+	EtcdRequests etcd.RequestLimits
 	// MetricsAddress is where HTTP serves /metrics and /debug/pprof; "" means nowhere.
 	MetricsAddress string
 

@@ -41,6 +41,9 @@ func CheckEtcdAddress(address string, hasTLS, insecure bool) error {
 }
 
 func (s *Server) listenForEtcd() error {
+	if err := s.cfg.EtcdRequests.Check(); err != nil {
+		return err
+	}
 	for _, k := range s.cfg.Etcd {
 		if err := cmp.Or(keyspace.CheckName(k.Name), CheckEtcdAddress(k.Address, s.secure != nil || k.TLSDir != "", s.cfg.Insecure)); err != nil {
 			return err
@@ -88,7 +91,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		Keyspaces: s.keyspaces, Service: s.service, Node: uint64(s.cfg.Node), Cluster: s.cfg.ClusterName,
 		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
-		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd,
+		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd, Requests: s.cfg.EtcdRequests,
 		ReadLocal: s.readLocalKeyspace, NoSpace: s.keyspaceLacksSpace, Limits: s.cfg.Tuning.Etcd,
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),

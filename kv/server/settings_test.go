@@ -130,6 +130,12 @@ var settingRows = map[string]func(*settingTest){
 		require.Equal(t, []string{t.Etcd[0].Address, t.Etcd[1].Address}, []string{s.EtcdAddr("a"), s.EtcdAddr("b")})
 		require.Equal(t, []string{"http://" + t.Etcd[0].Address, "http://b:1"}, []string{s.keyspaces[0].URL, s.keyspaces[1].URL})
 	},
+	"EtcdRequests": func(t *settingTest) {
+		t.Etcd = []Keyspace{{Name: "a", Address: t.reservedAddress()}}
+		t.EtcdRequests.Bytes = 3 << 20
+		t.EtcdRequests.TxnOps = 700
+		t.expect(reaches{"etcd.cfg.Requests.Bytes": 3 << 20, "etcd.cfg.Requests.TxnOps": 700})
+	},
 	"EtcdProgressInterval": func(t *settingTest) {
 		t.Etcd, t.EtcdProgressInterval = []Keyspace{{Name: "a", Address: t.reservedAddress()}}, time.Second
 		t.expect(reaches{"etcd.cfg.ProgressInterval": time.Second})

@@ -21,6 +21,9 @@ import (
 const (
 	// minReserve leaves room for the largest requests.
 	minReserve = 16 << 20
+	// requestCopies is how often a value can be on the disk for one request: in the log, in the
+	// engine, as a saved result, and in a compaction.
+	requestCopies = 4
 	// maxBallast is enough to replay the log and to flush a memtable.
 	maxBallast = 64 << 20
 	// Within nearReserve bytes of the reserve, the disk is measured every fastSpacePoll, so that
@@ -64,6 +67,9 @@ func (s *Server) planSpace() error {
 		reserve = storage.DefaultReserve(size)
 	} else if reserve < minReserve || reserve > size/2 {
 		return fmt.Errorf("the disk reserve must be from %d MiB to half of the disk (%d MiB), got %d MiB", minReserve>>20, size/2>>20, reserve>>20)
+	}
+	if needed := uint64(requestCopies * cfg.EtcdRequests.Bytes); needed > max(reserve, minReserve) {
+		return fmt.Errorf("the disk reserve of %d MiB must be at least %d times --etcd-max-request-bytes: lower that, or raise --disk-reserve", reserve>>20, requestCopies)
 	}
 	s.space.reserve = reserve
 

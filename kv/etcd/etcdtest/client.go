@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -53,24 +54,56 @@ type Client struct {
 	Token string
 	// RequireLeader asks the node to end a stream when it has no leader.
 	RequireLeader bool
+	// HTTP2 selects HTTP/2 for the gateway and for Get. Gzip compresses the requests of gRPC.
+	HTTP2, Gzip bool
 
 	address string
-	conn    *grpc.ClientConn
-	http    *http.Client
+	// conns is indexed by Gzip, and http by HTTP2. Each connects with its first request.
+	conns map[bool]*grpc.ClientConn
+	http  map[bool]*http.Client
 }
 
 // Dial returns a client. open connects to the address, and performs any TLS handshake.
 func Dial(address string, open dial.Func) (Client, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithContextDialer(open),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return open(ctx, address) }}
-	return Client{address: address, conn: conn, http: &http.Client{Transport: transport}}, err
+	c := Client{address: address, conns: map[bool]*grpc.ClientConn{}, http: map[bool]*http.Client{}}
+	for _, http2 := range []bool{false, true} {
+		transport := &http.Transport{
+			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return open(ctx, address) },
+			Protocols:   &http.Protocols{},
+		}
+		if http2 { // A connection whose request is just being canceled would outlive Close.
+			transport.IdleConnTimeout = time.Second
+		}
+		transport.Protocols.SetHTTP1(!http2)
+		transport.Protocols.SetUnencryptedHTTP2(http2)
+		c.http[http2] = &http.Client{Transport: transport}
+	}
+	for _, gzip := range []bool{false, true} {
+		options := []grpc.DialOption{
+			grpc.WithContextDialer(open), grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1 << 30)),
+		}
+		if gzip {
+			//lint:ignore SA1019 Registering the compressor would also change the servers in this process.
+			options = append(options, grpc.WithCompressor(grpc.NewGZIPCompressor()))
+		}
+		conn, err := grpc.NewClient("passthrough:///"+address, options...)
+		if err != nil {
+			return Client{}, err
+		}
+		c.conns[gzip] = conn
+	}
+	return c, nil
 }
 
 // Close closes the connections.
 func (c Client) Close() {
-	_ = c.conn.Close() // it only fails if it is closed already
-	c.http.CloseIdleConnections()
+	for _, conn := range c.conns {
+		_ = conn.Close() // it only fails if it is closed already
+	}
+	for _, client := range c.http {
+		client.CloseIdleConnections()
+	}
 }
 
 // Call sends a request, and receives the first response.
@@ -96,7 +129,7 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 	if c.RequireLeader {
 		ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
 	}
-	s, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/etcdserverpb."+m.Name)
+	s, err := c.conns[c.Gzip].NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/etcdserverpb."+m.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +147,7 @@ func (c Client) Get(ctx context.Context, path string) (code int, body string, er
 	if err != nil {
 		return 0, "", err
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.http[c.HTTP2].Do(req)
 	if err != nil {
 		return 0, "", err
 	}
@@ -142,11 +175,17 @@ func (c Client) post(ctx context.Context, m Method, requests []proto.Message) (f
 	if c.RequireLeader {
 		req.Header.Set("Grpc-Metadata-Hasleader", "true")
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.http[c.HTTP2].Do(req)
 	if err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
 	context.AfterFunc(ctx, func() { _ = resp.Body.Close() })
+	if reason := resp.Header.Get("Grpc-Message"); reason != "" { // a rejection without a body
+		if resp.StatusCode == http.StatusTooManyRequests {
+			return nil, status.Error(codes.ResourceExhausted, reason)
+		}
+		return nil, status.Error(codes.Unavailable, reason)
+	}
 	decoder := json.NewDecoder(resp.Body)
 	return func(into proto.Message) error {
 		var text json.RawMessage

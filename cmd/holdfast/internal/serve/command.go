@@ -65,6 +65,7 @@ type options struct {
 	rejoin       bool
 	compact      string
 	reserve      string
+	etcdLimits   etcdLimitOptions
 	lease        bool
 	drift        int
 
@@ -148,6 +149,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.StringVar(&o.metrics, "metrics-addr", "", "HTTP address for /metrics, /livez, /readyz and /debug/pprof (empty = disabled)")
 	f.StringVar(&o.redis, RedisFlag, "", RedisHelp+"; an address that other machines can reach requires --tls-dir or --insecure")
 	o.etcd.addTo(f)
+	o.etcdLimits.addTo(f)
 	f.StringVar(&o.tlsDir, connect.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; enables encryption, and requires clients to authenticate")
 	f.BoolVar(&o.tlsOptional, OptionalFlag, false, "with --tls-dir: also accept clients and nodes without TLS, while the cluster migrates to TLS")
 	f.BoolVar(&o.insecure, "insecure", false, "without --tls-dir: accept unauthenticated clients without a warning")
@@ -250,13 +252,14 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 	compact, err := o.compactBytes()
 	mem, memErr := o.divideMemory(availableMemory())
 	keyspaces, etcdErr := o.etcd.keyspaces(o.tlsDir != "", o.insecure, otherProtection)
-	if err := cmp.Or(o.checkJoining(members), o.checkSharding(), o.checkTiming(), memErr, err, etcdErr); err != nil {
+	requests, limitsErr := o.etcdLimits.parse()
+	if err := cmp.Or(o.checkJoining(members), o.checkSharding(), o.checkTiming(), memErr, err, etcdErr, limitsErr); err != nil {
 		return server.Config{}, err
 	}
 	return server.Config{
 		Node: env.NodeID(o.id), ClusterName: o.cluster, Version: build.Version(), Members: members, Seeds: o.join,
 		ListenAddress: listen, MetricsAddress: o.metrics, RedisAddress: o.redis, Dir: o.data,
-		Etcd: keyspaces, EtcdProgressInterval: o.etcd.progress,
+		Etcd: keyspaces, EtcdProgressInterval: o.etcd.progress, EtcdRequests: requests,
 		HeartbeatInterval: o.heartbeat, ElectionTimeout: o.election, Logger: logger,
 		Join: len(o.join) > 0 && !o.rejoin, Rejoin: o.rejoin,
 		Partitions: o.partitions, Replicas: o.replicas, SettingsGiven: o.settingsGiven, KeyTags: o.keyTags, Zone: o.zone, Weight: o.weight, DeadAfter: o.deadAfter,

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
@@ -85,6 +86,8 @@ var flagRows = map[string]flagRow{
 	"tls-optional":           {value: "true", with: []string{"--tls-dir=certs"}, changes: fields{"TLSOptional": true}},
 	"insecure":               {value: "true", changes: fields{"Insecure": true}},
 	"cache-size":             {value: "7MiB", changes: fields{"CacheBytes": int64(7 << 20)}},
+	"etcd-max-request-bytes": {value: "7MiB", changes: fields{"EtcdRequests": etcd.RequestLimits{Bytes: 7 << 20, TxnOps: 128}}},
+	"etcd-max-txn-ops":       {value: "700", changes: fields{"EtcdRequests": etcd.RequestLimits{Bytes: 1536 << 10, TxnOps: 700}}},
 	"disk-reserve":           {value: "70MiB", changes: fields{"DiskReserve": int64(70 << 20)}},
 	"compact-size":           {value: "7MiB", changes: fields{"CompactBytes": 7 << 20}},
 	"lease-reads":            {value: "true", changes: fields{"LeaseReads": true}},
