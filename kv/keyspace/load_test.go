@@ -127,3 +127,38 @@ func TestRaiseFinishesTheLoadsOfARestore(t *testing.T) {
 	require.EqualValues(t, 1, summary("imported").Keys)
 	require.Equal(t, []string{"restored"}, r.set.Names())
 }
+
+// Goal: ETCD-3; a watch at a loaded revision sees its deletions once, and compaction removes them.
+func TestLoadedDeletionsAreWatchedAndSwept(t *testing.T) {
+	r := newModelRun(t, 0)
+	deleted := func(key string, revision int64) *etcdpb.Record {
+		return &etcdpb.Record{Deleted: &etcdpb.KeyValue{Key: []byte(key), ModRevision: revision}}
+	}
+	require.Zero(t, r.load("a", 1, etcdpb.Load_BEGIN))
+	for range 2 {
+		require.Zero(t, r.load("a", 1, etcdpb.Load_ADD, loadedKey("k", 0), deleted("gone", 5), deleted("k", 5), deleted("earlier", 4)))
+	}
+	require.Zero(t, r.load("a", 1, etcdpb.Load_FINISH))
+	settle := func() {
+		for range 3 {
+			r.now.Lease += time.Minute
+			require.NoError(t, r.set.Advance(r.now, 100, r.batch))
+			r.endBatch()
+		}
+	}
+	settle()
+	for key, events := range map[string]int{"": 2, "gone": 1, "earlier": 0} {
+		changes := &etcdpb.ChangesRequest{Key: []byte(key), From: &etcdpb.Position{Revision: 5}}
+		encoded, _, err := r.set.Query([]byte("a"), r.encode(&etcdpb.Query{Changes: changes}), r.now)
+		require.Len(t, r.decode(encoded, err).Events, events, key)
+	}
+	r.command("a", &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("next")}}})
+	r.command("a", &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: 6}})
+	settle()
+	require.Zero(t, r.set.Summaries()[0].HistoryBytes)
+	require.EqualValues(t, 2, r.set.Summaries()[0].Keys)
+	require.NoError(t, r.engine.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
+		require.NotContains(t, string(key)+string(value), "gone")
+		return true
+	}))
+}

@@ -175,7 +175,11 @@ func (r *restoration) explainFailure(ctx context.Context, err error, place strin
 	if ctx.Err() != nil {
 		return exit.With(exit.Unknown, fmt.Errorf("the restore of %s was interrupted", what), "repeat the command to continue")
 	}
+	inUse := errors.Is(err, client.ErrInvalid) && !r.restoreOptions.update && r.keyspace == ""
 	err = r.explain(err, "restore "+what)
+	if e, is := errors.AsType[*exit.Error](err); is && inUse && r.result.Keyspaces > 0 {
+		e.Next = "--keyspace NAME restores a single keyspace into a cluster that is in use"
+	}
 	if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied && e.Code != exit.NotFound {
 		return exit.With(e.Code, e.Err, "repeat the command to continue; "+outcome.ReachableHint)
 	}
@@ -251,8 +255,6 @@ func (r *restoration) explainRejection(ctx context.Context, err error) error {
 	case (backup.Series{r.from.last()}).Produced(t.origin):
 		return exit.With(exit.Denied, fmt.Errorf("cannot restore the backup of %s: the cluster has keys from another backup of the same cluster (nothing was written)",
 			r.result.Time.Format(time.RFC3339)), "restore into a new cluster, or bring this one up to date with --update")
-	case r.result.Keyspaces > 0:
-		return exit.With(exit.Denied, r.explain(err, "restore the backup"), "restore into a new cluster, or restore a single keyspace with --keyspace")
 	}
 	return err
 }

@@ -116,7 +116,7 @@ func TestImportIntoAKeyspaceHandlesMissingLeases(t *testing.T) {
 func TestInterruptedImportIntoAKeyspaceIsRepeated(t *testing.T) {
 	p := newProgram(t)
 	k := testnode.Keyspace{T: t, Client: p.Client, Name: "a"}
-	large := strings.Repeat("v", keyspace.MaxRequest)
+	large := strings.Repeat("v", keyspace.DefaultRequest)
 	whole := strings.Replace(dumpOf(dumpedKey("a", large, 0), dumpedKey("b", large, 0), dumpedKey("c", "", 0)), `"revision":9`, `"revision":3`, 1)
 	p.input = whole[:len(whole)-30]
 	p.fail(t, exit.Denied, "nothing was written", "import", "--keyspace", "a", testnode.File(t, "dump", p.input))
@@ -146,7 +146,6 @@ func TestImportIntoAKeyspaceRejectsMistakes(t *testing.T) {
 		strings.Replace(keys, `"version":2,`, "", 1):                  "line 1: the key \"a\" needs a version",
 		strings.Replace(keys, "3824579473001724167", "3.8245e+18", 1): "lease must be an integer",
 		dumpOf(dumpedKey(strings.Repeat("k", 4097), "", 0)):           "has 4097 bytes",
-		dumpOf(dumpedKey("k", strings.Repeat("v", 2<<20), 0)):         "has 2097152 bytes",
 		`{"id":1,"granted-ttl":9000000001}`:                           "a TTL of at most",
 	} {
 		p.input = input

@@ -1,0 +1,192 @@
+package cli_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// packedSnapshot is a snapshot of a real etcd, whose last revision has put z, deleted last, and put a.
+const packedSnapshot = "../../../../kv/etcd/snapfile/testdata/etcd-3.5.36.db.gz"
+
+func recordedSnapshot(t *testing.T) (packed, plain string) {
+	content, err := os.ReadFile(packedSnapshot)
+	require.NoError(t, err)
+	r, err := gzip.NewReader(bytes.NewReader(content))
+	require.NoError(t, err)
+	unpacked, err := io.ReadAll(r)
+	require.NoError(t, err)
+	return string(content), string(unpacked)
+}
+
+func (p *program) keyspace(name string) testnode.Keyspace {
+	return testnode.Keyspace{T: p.t, Client: p.Client, Name: name}
+}
+
+// lastEvents returns what a watch receives that starts at the current revision.
+func lastEvents(k testnode.Keyspace) (events []string) {
+	from := &etcdpb.Position{Revision: k.Summary().Revision}
+	for _, e := range k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: from, PrevKv: true}}).Events {
+		events = append(events, fmt.Sprintf("%v %s", e.Type, e.Kv.Key))
+	}
+	return events
+}
+
+func TestSnapshotsAreImportedAndExported(t *testing.T) {
+	p := newProgram(t)
+	packed, plain := recordedSnapshot(t)
+	file := testnode.File(t, "etcd.db", plain)
+	require.Contains(t, p.output("import --keyspace k --dry-run "+file), "would import 6 keys and 1 lease")
+	require.Empty(t, p.output("keyspace list"))
+	require.Equal(t, "imported 6 keys and 1 lease into keyspace k, at revision 20\n", p.output("import --keyspace k "+file))
+	k := p.keyspace("k")
+	want := k.Contents()
+	require.Equal(t, "2 create=2 mod=5 version=2 lease=0", want["changed"])
+	require.Equal(t, []string{"PUT z", "DELETE last", "PUT a"}, lastEvents(k))
+
+	// These keyspaces surround k in its partition.
+	p.keyspace("j").Put("other", "", 0)
+	p.output("import --keyspace k-packed " + packedSnapshot)
+	backups := t.TempDir()
+	p.output("backup create " + backups)
+	for name, input := range map[string]string{
+		"piped": plain, "packed": packed, "exported": p.output("export --keyspace k"),
+		"saved": offline(t).output("export --keyspace k --from-backup " + backups),
+	} {
+		p.input = input
+		require.Contains(t, p.output("import - --keyspace "+name), "at revision 20\n")
+		require.Equal(t, want, p.keyspace(name).Contents(), name)
+	}
+	require.ElementsMatch(t, lastEvents(k), lastEvents(p.keyspace("exported")))
+
+	p.input = p.output("export --keyspace j")
+	require.Contains(t, p.output("import - --keyspace young"), "at revision 2\n")
+	_, talk := p.succeed(t, "import", "--keyspace", "copied", testnode.File(t, "db", plain[:len(plain)-32]))
+	require.Contains(t, talk, "has no checksum")
+
+	last := k.Put("later", "", 0)
+	p.fail(t, exit.Denied, "--replace", "import", "--keyspace", "k", file)
+	p.output("import --keyspace k --replace " + file)
+	require.Equal(t, want, k.Contents())
+	k.RequireRaised(last)
+	require.Empty(t, lastEvents(k))
+
+	p.fail(t, exit.NotFound, "there is no keyspace typo", "export", "--keyspace", "typo")
+	p.fail(t, exit.NotFound, "k-packed", "export", "--keyspace", "typo", "--from-backup", backups)
+	p.fail(t, exit.Usage, "requires --keyspace", "export", "--from-backup", backups)
+	p.fail(t, exit.Usage, "--prefix does not apply", "export", "--keyspace", "k", "--prefix", "a")
+	p.fail(t, exit.Denied, "--keyspace NAME", "import", file)
+}
+
+// builtSnapshot returns a snapshot with many keys of lease 1.
+func builtSnapshot(t *testing.T, keys int, lastKey string) string {
+	s, err := snapfile.Build(t.Context(), snapfile.Scratch{}, func(add func(*etcdpb.Record) error) error {
+		require.NoError(t, add(&etcdpb.Record{Revision: 9}))
+		require.NoError(t, add(&etcdpb.Record{Lease: &etcdpb.LeaseGrantRequest{ID: 1, TTL: 36000}}))
+		for i := range keys {
+			require.NoError(t, add(&etcdpb.Record{Kv: &etcdpb.KeyValue{Key: fmt.Append(nil, i), CreateRevision: 2, ModRevision: 2, Version: 1, Lease: 1}}))
+		}
+		return add(&etcdpb.Record{Kv: &etcdpb.KeyValue{Key: []byte(lastKey), CreateRevision: 3, ModRevision: 3, Version: 1}})
+	}, nil)
+	require.NoError(t, err)
+	defer s.Close()
+	var content strings.Builder
+	require.NoError(t, s.Send(t.Context(), &content))
+	return content.String()
+}
+
+func TestBadSnapshotsReplaceNothing(t *testing.T) {
+	p := newProgram(t)
+	revision := p.keyspace("k").Put("kept", "", 0)
+	packed, plain := recordedSnapshot(t)
+	large := dumpedKey("a", strings.Repeat("v", 1<<20), 0)
+	for says, input := range map[string]string{
+		"truncated or damaged":         plain[:len(plain)/2],
+		"checksum does not match":      strings.Replace(plain, "recreated", "Recreated", 1),
+		"compressed file is truncated": packed[:len(packed)-4],
+		"not a snapshot of etcd":       "\x00" + plain,
+		"has 4097 bytes":               builtSnapshot(t, 5000, strings.Repeat("k", keyspace.MaxKey+1)),
+		"more than 100000 keys":        builtSnapshot(t, 100_001, "k"),
+		"line 1":                       strings.TrimSuffix(dumpOf(large, large), "}\n"),
+	} {
+		p.input = input
+		for _, name := range []string{"-", testnode.File(t, "db", input)} {
+			code, _, talk := p.run("import", "--keyspace", "k", "--replace", name)
+			require.NotZero(t, code)
+			require.Contains(t, talk, says)
+			require.Contains(t, talk, "nothing was written")
+			require.Equal(t, revision, p.keyspace("k").Summary().Revision)
+		}
+	}
+}
+
+// interruptLoad runs a command, and interrupts it at the step that would load the key "last".
+func (p *program) interruptLoad(line string) {
+	p.fault = func(_ map[string]string, interrupt func()) testnode.Interceptor {
+		return func(req *kvpb.Request) *kvpb.Response {
+			if req.Kind != kvpb.RequestKind_KEYSPACE_WRITE || !bytes.Contains(req.Ops[0].Value, []byte("last")) {
+				return nil
+			}
+			interrupt()
+			return testnode.Drop
+		}
+	}
+	p.fail(p.t, exit.Unknown, "may serve no clients", strings.Fields(line)...)
+	p.fault = nil
+}
+
+func TestOneKeyspaceIsRestored(t *testing.T) {
+	p := newProgram(t)
+	k, other := p.keyspace("k"), p.keyspace("k2")
+	file := testnode.File(t, "db", builtSnapshot(t, 5000, "last"))
+	p.interruptLoad("import --keyspace k " + file)
+	out, _ := p.fail(t, exit.NotApplied, "being imported", "export", "--keyspace", "k")
+	require.Empty(t, out)
+	require.Contains(t, p.output("import --keyspace k "+file), "5,001 keys and 1 lease into keyspace k, at revision 9")
+
+	backups := t.TempDir()
+	other.Put("a", "old", 0)
+	p.output("put native old")
+	p.output("backup create " + backups)
+	k.Limit(1<<30, time.Hour)
+	k.Put("last", "incremental", 0)
+	p.output("backup create " + backups)
+	want := k.Contents()
+	spoiled := k.Put("spoiled", "", 0)
+	p.output("put native new")
+
+	restore := "backup restore " + backups
+	p.fail(t, exit.Denied, "--keyspace", strings.Fields(restore)...)
+	p.fail(t, exit.Denied, "--replace deletes them", strings.Fields(restore+" --keyspace k")...)
+	p.fail(t, exit.NotFound, "has no keyspace typo", strings.Fields(restore+" --keyspace typo --as k --replace")...)
+	for _, flags := range []string{" --as k", " --replace", " --keyspace k --update", " --keyspace=", " --keyspace k --as="} {
+		p.fail(t, exit.Usage, "", strings.Fields(restore+flags)...)
+	}
+	require.Contains(t, p.output(restore+" --keyspace k --as copy"), "restored 5,001 keys into keyspace copy")
+	require.Equal(t, want, p.keyspace("copy").Contents())
+	p.keyspace("copy").RequireRaised(spoiled)
+	require.Equal(t, spoiled, k.Summary().Revision)
+
+	p.interruptLoad(restore + " --keyspace k --replace")
+	require.True(t, k.Summary().Loading)
+	revision := other.Put("a", "new", 0)
+	p.output(restore + " --keyspace k --replace")
+	require.Equal(t, want, k.Contents())
+	k.RequireRaised(spoiled)
+	require.Equal(t, revision, other.Summary().Revision)
+	require.Equal(t, "new\n", p.output("get native"))
+}
