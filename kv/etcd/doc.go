@@ -1,4 +1,4 @@
-// Package etcd serves etcd's v3 API, over gRPC and as JSON over HTTP/1.1. Each listener belongs to
+// Package etcd serves etcd's v3 API, over gRPC and as JSON over HTTP. Each listener belongs to
 // one keyspace, which looks like one etcd cluster. docs/etcd.md describes what clients see.
 //
 // The package only translates. Package keyspace executes the requests in the keyspace's partition,
@@ -18,4 +18,6 @@
 //	GATE-5  Unless an operator confirms it, an address serves no other keyspace than before, and a
 //	        new address serves no other keyspace than the other nodes do at its port number.
 //	GATE-6  Each keyspace has a share of the connections and the memory that no other can take.
+//	GATE-7  A snapshot has the keys and the leases of one moment during its call. Its file is
+//	        deleted when the call ends, when its client stalls, and when the disk runs short.
 package etcd

@@ -69,6 +69,7 @@ var served = []method{
 	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status), early: true},
 	{name: "etcdserverpb.Maintenance/Alarm", paths: "maintenance/alarm", handler: unary((*call).alarm)},
 	{name: "etcdserverpb.Maintenance/Defragment", paths: "maintenance/defragment", handler: unary((*call).acknowledge)},
+	{name: "etcdserverpb.Maintenance/Snapshot", paths: "maintenance/snapshot", handler: handler{stream: (*call).snapshot}},
 	{name: "etcdserverpb.Auth/Authenticate", paths: "auth/authenticate", handler: unary((*call).authenticate), public: true},
 	{name: "etcdserverpb.Auth/AuthStatus", paths: "auth/status", handler: unary((*call).authStatus)},
 }
@@ -78,7 +79,6 @@ var refused = []struct{ service, methods, paths, refusal string }{
 	{"etcdserverpb.Cluster", "MemberAdd MemberPromote", "cluster/member/add cluster/member/promote", "start a node with `holdfast server --join`"},
 	{"etcdserverpb.Cluster", "MemberRemove", "cluster/member/remove", "use `holdfast cluster remove`"},
 	{"etcdserverpb.Cluster", "MemberUpdate", "cluster/member/update", "restart the node with `holdfast server --advertise`"},
-	{"etcdserverpb.Maintenance", "Snapshot", "maintenance/snapshot", "use `holdfast backup create`"},
 	{"etcdserverpb.Maintenance", "MoveLeader", "maintenance/transfer-leadership", "use `holdfast cluster transfer-leader`"},
 	{"etcdserverpb.Maintenance", "Hash HashKV", "maintenance/hash maintenance/hashkv", "replicas compare their states by themselves, and `holdfast check cluster` reports the result"},
 	{"etcdserverpb.Maintenance", "Downgrade", "maintenance/downgrade", "`holdfast cluster upgrade` controls the feature level"},

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
@@ -94,6 +95,8 @@ type Config struct {
 	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be
 	// nil.
 	NoSpace func(ctx context.Context, name []byte, bytes int64) bool
+	// Scratch is where snapshot files are built.
+	Scratch snapfile.Scratch
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
 	// MaxConns bounds the connections of all keyspaces together; 0 means 1024.
@@ -126,6 +129,8 @@ type Server struct {
 	running          sync.WaitGroup
 	// decoding lets one large JSON message be decoded at a time.
 	decoding sync.Mutex
+	// building is held while a snapshot file is built.
+	building semaphore
 }
 
 // space is a keyspace on this node. It has a port of its own, so that its clients cannot lock out
@@ -146,6 +151,8 @@ type space struct {
 	feed    feed
 	known   lastKnown
 	metrics metrics
+	// snapshots has a slot for each snapshot file.
+	snapshots semaphore
 }
 
 // Start serves the keyspaces until the service is stopped or closed.
@@ -153,7 +160,7 @@ func Start(cfg Config) *Server {
 	cfg.ProgressInterval = cmp.Or(cfg.ProgressInterval, DefaultProgressInterval)
 	cfg.Limits.setDefaults()
 	cfg.Requests.setDefaults()
-	s := &Server{cfg: cfg, requests: newRequestCounter()}
+	s := &Server{cfg: cfg, requests: newRequestCounter(), building: make(semaphore, 1)}
 	s.stopping, s.closed = cfg.Service.Lifetime()
 	for _, k := range cfg.Keyspaces {
 		a := s.newAddress(k)
@@ -187,6 +194,7 @@ func (sp *space) start(conns, memory *service.Pool) {
 	cfg := &sp.cfg
 	sp.feed.init(cfg.Limits.Stream)
 	sp.metrics.init()
+	sp.snapshots = make(semaphore, maxSnapshots)
 	own := sp.listeners[0].Secure
 	if cfg.Guard != nil {
 		sp.realm = cfg.Guard.Realm(string(sp.name), own != nil)

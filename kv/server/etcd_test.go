@@ -171,7 +171,7 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 		}
 		require.NoError(t, call(etcdtest.Txn, nested(15)))
 		require.Equal(t, codes.InvalidArgument, status.Code(call(etcdtest.Txn, nested(16))))
-		requireStatus(t, call(etcdtest.Method{Name: "Maintenance/Snapshot", Path: "maintenance/snapshot"}, &etcdpb.Empty{}), codes.Unimplemented, "holdfast backup create")
+		requireStatus(t, call(etcdtest.Method{Name: "Cluster/MemberRemove", Path: "cluster/member/remove"}, &etcdpb.Empty{}), codes.Unimplemented, "holdfast cluster remove")
 		requireStatus(t, call(etcdtest.Method{Name: "Auth/RoleAdd", Path: "auth/role/add"}, &etcdpb.Empty{}), codes.Unimplemented, "holdfast access")
 		requireStatus(t, call(etcdtest.Authenticate, &etcdpb.AuthenticateRequest{Name: "a"}), codes.FailedPrecondition, "authentication is not enabled")
 	})

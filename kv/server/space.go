@@ -192,7 +192,7 @@ func (s *Server) keyspaceLacksSpace(ctx context.Context, name []byte, bytes int6
 // scratch returns the place where the node builds snapshot files for etcd's clients.
 func (s *Server) scratch() snapfile.Scratch {
 	// Even without a reserve, a temporary file must not fill the disk.
-	scratch := snapfile.Scratch{Reserve: max(s.space.reserve, minReserve)}
+	scratch := snapfile.Scratch{Reserve: cmp.Or(s.space.reserve, minReserve)}
 	if s.cfg.FS == osio.RealFS() { // bbolt needs a real file
 		scratch.Dir = s.cfg.Dir
 	}
