@@ -178,7 +178,7 @@ groups:
             disks and a network that drops packets: holdfast_peer_dropped_messages_total.
 
       - alert: HoldfastCertificateEnds
-        expr: holdfast_certificate_expiry_seconds - time() < 30 * 24 * 3600
+        expr: (holdfast_certificate_expiry_seconds or holdfast_keyspace_certificate_expiry_seconds) - time() < 30 * 24 * 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -186,6 +186,7 @@ groups:
           description: >-
             Then no node and no client accepts this node any more. Put a new certificate into its
             --tls-dir; the node finds it there without a restart.
+            {{- if $labels.keyspace }} This one is in --etcd-tls-dir, and only concerns the clients of keyspace {{ $labels.keyspace }}.{{ end }}
 
       - alert: HoldfastOpenToEverybody
         expr: holdfast_insecure == 1

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -61,6 +62,9 @@ func (o *options) needs(cfg *server.Config) *hostNeeds {
 	}
 	for _, k := range cfg.Etcd {
 		n.Listen["--"+EtcdFlag+" "+k.Name] = k.Address
+		if k.TLSDir != "" && !slices.Contains(n.EtcdTLSDirs, k.TLSDir) {
+			n.EtcdTLSDirs = append(n.EtcdTLSDirs, k.TLSDir)
+		}
 	}
 	if cfg.RedisAddress != "" {
 		n.Listen["--"+RedisFlag] = cfg.RedisAddress

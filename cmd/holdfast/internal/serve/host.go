@@ -24,6 +24,8 @@ type hostNeeds struct {
 	// intended.
 	TLSDir   string
 	Insecure bool
+	// EtcdTLSDirs are the directories of --etcd-tls-dir.
+	EtcdTLSDirs []string
 	// Others are the addresses of other nodes. The ids of Seeds are not known.
 	Others map[env.NodeID]string
 	Seeds  []string
@@ -71,7 +73,7 @@ func inspectHost(ctx context.Context, n *hostNeeds) []finding {
 		{"memory", checkMemory},
 		{"files", checkFiles},
 		{"address", checkAddresses},
-		{"tls", checkCertificate},
+		{"tls", checkCertificates},
 		{"network", checkOthers},
 	} {
 		for _, f := range check.run(ctx, n) {

@@ -11,6 +11,20 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
+// checkCertificates checks the certificates of the node and of its keyspaces.
+func checkCertificates(ctx context.Context, n *hostNeeds) []finding {
+	found := checkCertificate(ctx, n)
+	for _, dir := range n.EtcdTLSDirs {
+		switch credentials, err := secure.LoadForeign(dir, nil); {
+		case err != nil:
+			found = append(found, problem("correct --etcd-tls-dir", "%v", err))
+		case time.Until(credentials.Expires()) < nodestatus.RenewBefore:
+			found = append(found, problem("renew it", "the certificate in %s or its CA is only valid until %s", dir, credentials.Expires().UTC().Format(time.DateOnly)))
+		}
+	}
+	return found
+}
+
 // checkCertificate checks the node's certificate, or whether it needs one.
 func checkCertificate(_ context.Context, n *hostNeeds) []finding {
 	const create = "`holdfast certs create` creates certificates for --tls-dir"
