@@ -146,6 +146,217 @@ func (x *StoredLease) GetTTL() int64 {
 	return 0
 }
 
+// StoredUser is a user in a snapshot file. Like a role, it is stored under its name.
+type StoredUser struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// password is a bcrypt hash.
+	Password      []byte              `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	Roles         []string            `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
+	Options       *StoredUser_Options `protobuf:"bytes,4,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredUser) Reset() {
+	*x = StoredUser{}
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredUser) ProtoMessage() {}
+
+func (x *StoredUser) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredUser.ProtoReflect.Descriptor instead.
+func (*StoredUser) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_snapshot_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StoredUser) GetPassword() []byte {
+	if x != nil {
+		return x.Password
+	}
+	return nil
+}
+
+func (x *StoredUser) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *StoredUser) GetOptions() *StoredUser_Options {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+type StoredRole struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Permissions   []*StoredPermission    `protobuf:"bytes,2,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredRole) Reset() {
+	*x = StoredRole{}
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredRole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredRole) ProtoMessage() {}
+
+func (x *StoredRole) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredRole.ProtoReflect.Descriptor instead.
+func (*StoredRole) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_snapshot_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *StoredRole) GetPermissions() []*StoredPermission {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
+type StoredPermission struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// type is 0 for reading, 1 for writing, and 2 for both.
+	Type          int32  `protobuf:"varint,1,opt,name=type,proto3" json:"type,omitempty"`
+	Key           []byte `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	RangeEnd      []byte `protobuf:"bytes,3,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredPermission) Reset() {
+	*x = StoredPermission{}
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredPermission) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredPermission) ProtoMessage() {}
+
+func (x *StoredPermission) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredPermission.ProtoReflect.Descriptor instead.
+func (*StoredPermission) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_snapshot_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *StoredPermission) GetType() int32 {
+	if x != nil {
+		return x.Type
+	}
+	return 0
+}
+
+func (x *StoredPermission) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *StoredPermission) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
+type StoredUser_Options struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NoPassword    bool                   `protobuf:"varint,1,opt,name=no_password,json=noPassword,proto3" json:"no_password,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredUser_Options) Reset() {
+	*x = StoredUser_Options{}
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredUser_Options) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredUser_Options) ProtoMessage() {}
+
+func (x *StoredUser_Options) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_snapshot_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredUser_Options.ProtoReflect.Descriptor instead.
+func (*StoredUser_Options) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_snapshot_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *StoredUser_Options) GetNoPassword() bool {
+	if x != nil {
+		return x.NoPassword
+	}
+	return false
+}
+
 var File_kv_etcdpb_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_etcdpb_snapshot_proto_rawDesc = "" +
@@ -158,7 +369,22 @@ const file_kv_etcdpb_snapshot_proto_rawDesc = "" +
 	"\aversion\x18\x04 \x01(\tR\aversion\"/\n" +
 	"\vStoredLease\x12\x0e\n" +
 	"\x02ID\x18\x01 \x01(\x03R\x02ID\x12\x10\n" +
-	"\x03TTL\x18\x02 \x01(\x03R\x03TTLB*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
+	"\x03TTL\x18\x02 \x01(\x03R\x03TTL\"\xa7\x01\n" +
+	"\n" +
+	"StoredUser\x12\x1a\n" +
+	"\bpassword\x18\x02 \x01(\fR\bpassword\x12\x14\n" +
+	"\x05roles\x18\x03 \x03(\tR\x05roles\x12;\n" +
+	"\aoptions\x18\x04 \x01(\v2!.holdfast.etcd.StoredUser.OptionsR\aoptions\x1a*\n" +
+	"\aOptions\x12\x1f\n" +
+	"\vno_password\x18\x01 \x01(\bR\n" +
+	"noPassword\"O\n" +
+	"\n" +
+	"StoredRole\x12A\n" +
+	"\vpermissions\x18\x02 \x03(\v2\x1f.holdfast.etcd.StoredPermissionR\vpermissions\"U\n" +
+	"\x10StoredPermission\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\x05R\x04type\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
+	"\trange_end\x18\x03 \x01(\fR\brangeEndB*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
 
 var (
 	file_kv_etcdpb_snapshot_proto_rawDescOnce sync.Once
@@ -173,21 +399,27 @@ func file_kv_etcdpb_snapshot_proto_rawDescGZIP() []byte {
 }
 
 var (
-	file_kv_etcdpb_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+	file_kv_etcdpb_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 	file_kv_etcdpb_snapshot_proto_goTypes  = []any{
-		(*SnapshotResponse)(nil), // 0: holdfast.etcd.SnapshotResponse
-		(*StoredLease)(nil),      // 1: holdfast.etcd.StoredLease
-		(*ResponseHeader)(nil),   // 2: holdfast.etcd.ResponseHeader
+		(*SnapshotResponse)(nil),   // 0: holdfast.etcd.SnapshotResponse
+		(*StoredLease)(nil),        // 1: holdfast.etcd.StoredLease
+		(*StoredUser)(nil),         // 2: holdfast.etcd.StoredUser
+		(*StoredRole)(nil),         // 3: holdfast.etcd.StoredRole
+		(*StoredPermission)(nil),   // 4: holdfast.etcd.StoredPermission
+		(*StoredUser_Options)(nil), // 5: holdfast.etcd.StoredUser.Options
+		(*ResponseHeader)(nil),     // 6: holdfast.etcd.ResponseHeader
 	}
 )
 
 var file_kv_etcdpb_snapshot_proto_depIdxs = []int32{
-	2, // 0: holdfast.etcd.SnapshotResponse.header:type_name -> holdfast.etcd.ResponseHeader
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	6, // 0: holdfast.etcd.SnapshotResponse.header:type_name -> holdfast.etcd.ResponseHeader
+	5, // 1: holdfast.etcd.StoredUser.options:type_name -> holdfast.etcd.StoredUser.Options
+	4, // 2: holdfast.etcd.StoredRole.permissions:type_name -> holdfast.etcd.StoredPermission
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_kv_etcdpb_snapshot_proto_init() }
@@ -202,7 +434,7 @@ func file_kv_etcdpb_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcdpb_snapshot_proto_rawDesc), len(file_kv_etcdpb_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

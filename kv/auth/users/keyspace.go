@@ -70,12 +70,9 @@ func (l *List) UsersOf(keyspace string) []User {
 	return slices.DeleteFunc(l.Export().Users, func(u User) bool { return u.Role != RoleIn(keyspace) })
 }
 
-// Guards reports whether the list has rules that are specific to a keyspace.
+// Guards reports whether users or grants decide who may use a keyspace.
 func (l *List) Guards(keyspace string) bool {
-	within := func(g Grant) bool { return strings.HasPrefix(g.Prefix, KeysOf(keyspace)) }
-	return l.RequiresUsers(keyspace) || l != nil && slices.ContainsFunc(l.Users, func(u User) bool {
-		return u.Role == RoleIn(keyspace) || u.Role == RoleUser && slices.ContainsFunc(u.Grants, within)
-	})
+	return l != nil && (l.Restricted || l.RequiresUsers(keyspace) || len(l.UsersOf(keyspace)) > 0)
 }
 
 // HasKeyspaces reports whether any entry belongs to a keyspace, which older programs cannot read.

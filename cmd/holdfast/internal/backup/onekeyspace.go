@@ -117,6 +117,10 @@ func (r *restoration) restoreKeyspace(ctx context.Context) error {
 		return err
 	}
 	r.streams.Talk("restoring keyspace %s, of %s", r.keyspace, r.result.Time.Format(time.RFC3339))
+	if from.Header().Users.List().Guards(r.keyspace) {
+		r.warn("the backup has users and permissions for keyspace %s, which --keyspace does not restore: "+
+			"whoever may now use keyspace %s gets its keys; see `holdfast access list`", r.keyspace, r.as)
+	}
 	r.result.Keyspace = r.as
 	l := &keyspaces.Loader{Client: r.client, Name: r.as, Replace: r.replace, RaiseRevision: true}
 	progress := r.newKeyspaceProgress()

@@ -103,7 +103,7 @@ func savedUsers(resp *kvpb.AccessResponse) (*backup.Users, error) {
 	saved := &backup.Users{Encoded: resp.List}
 	for _, described := range resp.Users {
 		if u := list.Find(described.Role, described.Name); described.Password && u != nil && u.Password == "" {
-			saved.OmittedPasswords = append(saved.OmittedPasswords, u.Name)
+			saved.OmittedPasswords = append(saved.OmittedPasswords, u.Label())
 		}
 	}
 	return saved, nil
@@ -144,15 +144,15 @@ func (m *userMerge) choose(current, saved *users.User) *users.User {
 	case m.changed != nil && !m.changed(named.Role, named.Name):
 		return current
 	case saved == nil && m.changed != nil:
-		if !current.Revoked {
-			m.removed = append(m.removed, current.Name)
+		if !current.Revoked && current.Role != users.RoleKeyspace { // Merge keeps both.
+			m.removed = append(m.removed, current.Label())
 		}
 		return nil
 	case saved == nil:
 		return current
 	}
 	next := *saved
-	omitted := saved.Role == users.RoleUser && slices.Contains(m.saved.OmittedPasswords, saved.Name)
+	omitted := (saved.Role == users.RoleUser || users.KeyspaceOf(saved.Role) != "") && slices.Contains(m.saved.OmittedPasswords, saved.Label())
 	switch {
 	case current != nil && m.changed == nil:
 		// What an operator has set up in the new cluster is more recent than the backup.
@@ -161,13 +161,13 @@ func (m *userMerge) choose(current, saved *users.User) *users.User {
 			next.Tokens, next.Password = saved.Tokens, saved.Password
 		}
 		if !next.Equal(saved) {
-			m.kept = append(m.kept, next.Name)
+			m.kept = append(m.kept, next.Label())
 		}
 	case current != nil && omitted:
 		next.Password = current.Password
 	}
 	if omitted && next.Password == "" && !next.Revoked {
-		m.withoutPassword = append(m.withoutPassword, next.Name)
+		m.withoutPassword = append(m.withoutPassword, next.Label())
 	}
 	return &next
 }
@@ -209,6 +209,10 @@ const skipUsersHint = "--skip-users restores the keys without the users, grants 
 func (r *restoration) planUsers(ctx context.Context, changed func(role, name string) bool) (*userPlan, error) {
 	h := r.from.header()
 	const effect = "every user with a certificate, even a revoked one, may read and write all keys until `holdfast access` restricts them"
+	ofKeyspaces := h.Users != nil && h.Users.List().HasKeyspaces()
+	if ofKeyspaces && (r.skipUsers || r.TLSDir == "") {
+		r.warn("the users of keyspaces and --auth users are not restored: every certificate of a CA in --etcd-tls-dir may use all keys of its keyspace")
+	}
 	switch {
 	case h.Users == nil:
 		return &userPlan{warnings: []string{"this backup is from an older version and has no users, grants or revocations: in a secure cluster, " + effect}}, nil
@@ -226,7 +230,7 @@ func (r *restoration) planUsers(ctx context.Context, changed func(role, name str
 			"whoever can reach it may read and write all keys"}}, nil
 	case !t.sharded:
 		return nil, rejection("the backup has users, which an unsharded cluster cannot enforce", "restore into a sharded cluster; "+skipUsersHint)
-	case t.supported < feature.LevelBounds || t.level < feature.LevelExpiry:
+	case t.supported < feature.LevelBounds || t.level < feature.LevelExpiry, ofKeyspaces && t.level < feature.LevelQuotas:
 		return nil, rejection("the backup has users, and the cluster is too old to restore them", upgradeHint+"; "+skipUsersHint)
 	}
 	current, err := r.exportUsers(ctx, t.addresses)

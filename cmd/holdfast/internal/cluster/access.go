@@ -43,6 +43,7 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 		sub.PreRunE = func(*cobra.Command, []string) error {
 			return cmp.Or(connect.CheckEndpoints(s.Endpoints), connect.CheckTimeout("--wait", s.wait))
 		}
+		sub.Flags().String(keyspaceFlag, "", "the users of this keyspace of etcd's API, which are distinct from those of the cluster")
 		config.Argument(sub.Flags(), config.Names(sub.Flags())...) // no setting may widen a grant
 		config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, connect.EndpointsHelp)
 		sub.Flags().StringVar(&s.TLSDir, connect.TLSFlag, "", "directory with an operator's tls.crt and tls.key, and ca.crt")
@@ -60,9 +61,11 @@ func (s accessCommands) accessUser() *cobra.Command {
 		Long: "Set the permissions of users for all keys that begin with a prefix, and create the users if they are new. Their\n" +
 			"grants for other prefixes are kept, and the permissions add up. The prefix etcd/NAME/ covers a keyspace.\n\n" +
 			"Until the first grant in a cluster, every user with a certificate may use all keys. From then on every user needs a\n" +
-			"grant, so name all active users in the first command.",
-		Example: "  holdfast access user app1 --prefix orders/ --read --write\n  holdfast access user app2 app3 --all-keys --read",
-		Args:    exit.Args(1, users.MaxUsers),
+			"grant, so name all active users in the first command.\n\n" +
+			"With --keyspace, the users belong to that keyspace alone, the prefix is one of its keys, and no other user is affected.",
+		Example: "  holdfast access user app1 --prefix orders/ --read --write\n  holdfast access user app2 app3 --all-keys --read\n" +
+			"  holdfast access user patroni --keyspace pg --prefix /service/ --read --write",
+		Args: exit.Args(1, users.MaxUsers),
 	}
 	prefixes := prefixFlags(c)
 	c.Flags().BoolVar(&req.Read, "read", false, "allow gets, scans and watches")
@@ -74,12 +77,15 @@ func (s accessCommands) accessUser() *cobra.Command {
 		if len(req.Prefixes) == 0 || !req.Read && !req.Write {
 			return exit.Usagef("example: holdfast access user app1 --prefix orders/ --read --write", "a grant needs --prefix or --all-keys, and --read or --write")
 		}
+		if err := s.selectKeyspace(c, req); err != nil {
+			return err
+		}
 		before, err := s.askAccess(c.Context(), "grant the permissions", &kvpb.AccessRequest{})
 		if err != nil {
 			return err
 		}
 		req.Names = names
-		if err = s.changeAccess(c.Context(), "grant the permissions", req, nil, "Granted."); err == nil && !before.Restricted {
+		if err = s.changeAccess(c.Context(), "grant the permissions", req, nil, "Granted."); err == nil && !before.Restricted && req.Role == users.RoleUser {
 			s.streams.Talk("This was the first grant: from now on, users without a grant have no access.")
 		}
 		return err
@@ -123,6 +129,9 @@ func (s accessCommands) accessToken() *cobra.Command {
 		if *only {
 			req.Action = kvpb.AccessAction_ACCESS_REPLACE_TOKENS
 		}
+		if err := s.selectKeyspace(c, req); err != nil {
+			return err
+		}
 		token := secure.NewToken(connect.ClusterOf(c.Context()))
 		req.Names, req.Hash = names, []byte(secure.HashToken(token))
 		return s.changeAccess(c.Context(), "add the token", req, map[string]any{"token": token}, token)
@@ -133,8 +142,8 @@ func (s accessCommands) accessToken() *cobra.Command {
 func (s accessCommands) accessPassword() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "password NAME",
-		Short: "Set the password with which Redis clients log in as a user",
-		Long: "Set a user's password for the AUTH command of Redis clients. Clients that send no name log in as the user `default`.\n" +
+		Short: "Set the password with which Redis and etcd clients log in as a user",
+		Long: "Set a user's password for Redis and etcd clients. Redis clients that send no name log in as the user `default`.\n" +
 			"Prefer tokens, which cannot be guessed.",
 		Example: "  holdfast access password app1 --file password.txt",
 		Args:    exit.Args(1, 1),
@@ -143,6 +152,9 @@ func (s accessCommands) accessPassword() *cobra.Command {
 	remove := c.Flags().Bool("remove", false, "remove the password")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_SET_PASSWORD, Role: users.RoleUser, Names: names}
+		if err := s.selectKeyspace(c, req); err != nil {
+			return err
+		}
 		switch {
 		case *remove == (*file != ""):
 			return exit.Usagef("example: holdfast access password app1 --file password.txt", "exactly one of --file and --remove is required")
@@ -198,6 +210,9 @@ func (s accessCommands) accessRevoke() *cobra.Command {
 		if req.Prefixes, err = prefixes(); err != nil {
 			return err
 		}
+		if err := s.selectKeyspace(c, req); err != nil {
+			return err
+		}
 		req.Names = names
 		if len(req.Prefixes) > 0 {
 			req.Action = kvpb.AccessAction_ACCESS_GRANT
@@ -215,7 +230,12 @@ func (s accessCommands) accessRevoke() *cobra.Command {
 // warnOfAbsent warns if the user or grant to revoke does not exist, so that a mistyped name does
 // not look like a successful revocation.
 func (s accessCommands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessRequest) {
-	if req.Role != users.RoleUser || !list.Restricted {
+	for _, u := range list.Users {
+		if keyspace := users.KeyspaceOf(u.Role); keyspace != "" && req.Role == users.RoleUser && slices.Contains(req.Names, u.Name) {
+			s.streams.Talk("warning: user %q of keyspace %s keeps its access; --keyspace selects that user", u.Name, keyspace)
+		}
+	}
+	if users.KeyspaceOf(req.Role) == "" && (req.Role != users.RoleUser || !list.Restricted) {
 		return // the cluster does not know who has a certificate
 	}
 	for _, name := range req.Names {
@@ -251,14 +271,18 @@ func (s accessCommands) changeAccess(ctx context.Context, what string, req *kvpb
 		return err
 	}
 	behind, _ := s.awaitTable(ctx, resp.TableVersion)
-	for _, address := range behind {
-		s.streams.Talk("warning: the node at %s has not confirmed the change: it enforces the old permissions until it reaches the other nodes", address)
-	}
+	s.warnOfUnconfirmed(behind)
 	if object == nil {
 		object = map[string]any{}
 	}
 	object["done"], object["unconfirmed"] = true, behind
 	return s.print(object, "%s", text)
+}
+
+func (s accessCommands) warnOfUnconfirmed(addresses []string) {
+	for _, address := range addresses {
+		s.streams.Talk("warning: the node at %s has not confirmed the change: it enforces the old permissions until it reaches the other nodes", address)
+	}
 }
 
 // awaitTable waits up to --wait until all responding nodes have a version of the table. It returns
@@ -298,18 +322,29 @@ func (s accessCommands) accessList() *cobra.Command {
 		Example: "  holdfast access list",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			list, err := s.askAccess(c.Context(), "list the users", &kvpb.AccessRequest{})
-			switch {
-			case err != nil:
+			req := &kvpb.AccessRequest{Role: users.RoleUser}
+			if err := s.selectKeyspace(c, req); err != nil {
 				return err
+			}
+			list, err := s.askAccess(c.Context(), "list the users", req)
+			if err != nil {
+				return err
+			}
+			only := users.KeyspaceOf(req.Role)
+			list.Users = slices.DeleteFunc(list.Users, func(u *kvpb.AccessUser) bool {
+				keyspace, _ := entryOf(u)
+				return only != "" && keyspace != only
+			})
+			switch {
 			case *s.format == style.JSON:
 				return style.PrintJSON(s.streams.Out, usersObject(list))
-			case !list.Restricted:
+			case !list.Restricted && only == "":
 				s.streams.Talk("There has been no grant yet: users with a certificate may read and write all keys.")
 			}
 			return style.Table(s.streams.Out, "NAME\tROLE\tTOKENS\tPASSWORD\tRIGHTS", func(row func(...any)) {
 				for _, u := range list.Users {
-					row(style.Line([]byte(u.Name)), u.Role, style.NonZero(uint64(u.Tokens)), map[bool]string{true: "yes"}[u.Password], rightsText(u))
+					_, role := entryOf(u)
+					row(style.Line([]byte(u.Name)), role, style.NonZero(uint64(u.Tokens)), map[bool]string{true: "yes"}[u.Password], rightsText(u))
 				}
 			})
 		},
@@ -334,6 +369,8 @@ func rightsText(u *kvpb.AccessUser) string {
 		return "revoked"
 	case u.Role == users.RoleViewer:
 		return "view the cluster"
+	case u.Role == users.RoleKeyspace:
+		return "serves only users"
 	}
 	var texts []string
 	for _, g := range u.Grants {

@@ -22,7 +22,7 @@ type importFlags struct {
 	escapes, separator, encoding, columns string
 	keyspace                              string
 	header, noHeader, trimSpaces, dryRun  bool
-	replace                               bool
+	replace, users                        bool
 	skipLines                             int
 	leaseTTL                              time.Duration
 }
@@ -42,7 +42,8 @@ func addImportFlags(c *cobra.Command) *importFlags {
 	set.DurationVar(&f.leaseTTL, "lease-ttl", 0, "TTL for leased keys whose TTL is not in the file, as in dumps of etcd (default: leave them out)")
 	set.StringVar(&f.keyspace, "keyspace", "", "load a snapshot or a dump of etcd into this keyspace of etcd's API, with its revisions and leases")
 	set.BoolVar(&f.replace, "replace", false, "delete the keys and leases that the keyspace has now, and raise its revision")
-	config.Argument(set, "keyspace", "replace", "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
+	set.BoolVar(&f.users, "users", false, "also import the users, roles and passwords of a snapshot, as users of the keyspace")
+	config.Argument(set, "keyspace", "replace", "users", "dry-run", "encoding", "separator", "header", "no-header", "columns", "skip-lines", "trim-spaces", "escapes", "lease-ttl")
 	return f
 }
 
@@ -63,6 +64,8 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 		return s, exit.Usagef("example: --lease-ttl 60s", "--lease-ttl must be between 1ms and %v, got %v", kvop.MaxTTL, f.leaseTTL)
 	case f.replace && !f.set.Changed("keyspace"):
 		return s, exit.Usagef("leave it out: ordinary keys are always replaced", "--replace requires --keyspace")
+	case f.users && !f.set.Changed("keyspace"):
+		return s, exit.Usagef("example: holdfast import --keyspace pg --users etcd.db", "--users requires --keyspace")
 	case f.noHeader:
 		o.Header = pairfile.No
 	}
@@ -85,7 +88,7 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 	if o.Records {
 		err = f.checkKeyspace()
 	}
-	return importSource{name: name, options: o, leaseTTL: f.leaseTTL, keyspace: f.keyspace, replace: f.replace}, err
+	return importSource{name: name, options: o, leaseTTL: f.leaseTTL, keyspace: f.keyspace, replace: f.replace, withUsers: f.users}, err
 }
 
 // checkKeyspace validates --keyspace, and rejects the flags that do not apply to it.

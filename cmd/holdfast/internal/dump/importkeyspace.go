@@ -43,6 +43,9 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 		}
 		defer source.snapshot.Close()
 	}
+	if source.users, err = s.readUsers(source); err != nil {
+		return err
+	}
 	if isFile || dryRun {
 		checked := *source
 		if isFile {
@@ -58,6 +61,9 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 		if err := checkValueSize(ctx, conn, checked.largestValue); err != nil {
 			return err
 		}
+	}
+	if err := source.users.check(ctx, s.streams, conn, source.replace); err != nil {
+		return err
 	}
 	return conn.WithClient(func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
 }
@@ -106,6 +112,9 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 	})
 	dumped := source.revision
 	if err == nil {
+		unwritten = source.users.apply(ctx, l)
+	}
+	if err == nil && unwritten == nil {
 		source.revision, unwritten = l.Finish(ctx)
 	}
 	progress.End()
@@ -142,6 +151,9 @@ func (s *commands) reportKeyspace(source *keyspaceSource, dryRun bool) error {
 	}
 	text := fmt.Sprintf("%s and %s into keyspace %s, at revision %d",
 		style.CountOf(source.keys, "key"), style.CountOf(source.leases, "lease"), source.keyspace, source.revision)
+	if source.users != nil {
+		text += ", with " + style.CountOf(source.users.count(), "user")
+	}
 	if dryRun {
 		text = "would import " + text + "; nothing was written"
 	} else {
@@ -154,5 +166,6 @@ func (s *commands) reportKeyspace(source *keyspaceSource, dryRun bool) error {
 		Leases   int    `json:"leases"`
 		Revision int64  `json:"revision"`
 		LeftOut  int    `json:"left_out,omitempty"`
-	}{dryRun, source.keyspace, source.keys, source.leases, source.revision, source.leftOut()})
+		Users    int    `json:"users,omitempty"`
+	}{dryRun, source.keyspace, source.keys, source.leases, source.revision, source.leftOut(), source.users.count()})
 }

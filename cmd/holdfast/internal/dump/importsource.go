@@ -28,6 +28,8 @@ type importSource struct {
 	keyspace string
 	// replace deletes what the keyspace has.
 	replace bool
+	// withUsers is --users.
+	withUsers bool
 }
 
 // importSummary describes the part of a file that has been read.

@@ -16,6 +16,7 @@ import (
 // keyspaceSource decides which records of a snapshot or a dump go into a keyspace. It reads once.
 type keyspaceSource struct {
 	importSource
+	users *userImport
 	importSummary
 	// snapshot is the input if it is set, and dump otherwise.
 	snapshot *snapfile.File

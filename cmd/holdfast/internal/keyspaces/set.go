@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -28,15 +29,17 @@ const (
 )
 
 func (s *commands) setCommand() *cobra.Command {
-	var quota, history string
+	var quota, history, auth string
 	c := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Set the quota of a keyspace, or how long it keeps its history",
+		Short: "Set the quota of a keyspace, how long it keeps its history, or who may use it",
 		Long: "Set the quota of a keyspace, or how long it keeps its history. Both are off by default, and a setting that is not\n" +
 			"given stays as it is. The quota bounds SIZE and HISTORY of `holdfast keyspace list` together. Near its quota, a\n" +
 			"keyspace compacts its history, whatever --history says. At the quota, it rejects puts and new leases until there is\n" +
-			"room again. Without a quota, it compacts a history of more than 1 GiB.",
-		Example: "  holdfast keyspace set pg --quota 8GiB --history 1h\n  holdfast keyspace set pg --quota off",
+			"room again. Without a quota, it compacts a history of more than 1 GiB.\n\n" +
+			"With --auth certificate, the default, every certificate of the CA in --etcd-tls-dir may use all keys. With --auth users,\n" +
+			"its common name or a password names a user, who needs a grant from `holdfast access user --keyspace`.",
+		Example: "  holdfast keyspace set pg --quota 8GiB --history 1h\n  holdfast keyspace set pg --quota off\n  holdfast keyspace set pg --auth users",
 		Args:    exit.Args(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := keyspace.CheckName(args[0]); err != nil {
@@ -57,17 +60,46 @@ func (s *commands) setCommand() *cobra.Command {
 				}
 				command.RetentionMs = &ms
 			}
-			if command.Quota == nil && command.RetentionMs == nil {
-				return exit.Usagef("add --quota, --history or both", "there is nothing to set")
+			limits := command.Quota != nil || command.RetentionMs != nil
+			switch setsAuth := c.Flags().Changed("auth"); {
+			case setsAuth && limits: // They are stored apart, so only one of them might be changed.
+				return exit.Usagef("use two commands", "--auth cannot be combined with --quota or --history")
+			case setsAuth:
+				return s.setAuth(c.Context(), args[0], auth)
+			case !limits:
+				return exit.Usagef("add --quota, --history or --auth", "there is nothing to set")
 			}
 			return s.set(c.Context(), args[0], command)
 		},
 	}
 	c.Flags().StringVar(&quota, "quota", "", "the `size` of the keys, values and history at which puts are rejected, or off")
 	c.Flags().StringVar(&history, "history", "", "the `duration` after which old revisions are compacted, or off")
+	c.Flags().StringVar(&auth, "auth", "", "the `mode` in which clients are admitted: certificate or users")
+	config.Argument(c.Flags(), "auth")
 	config.Argument(c.Flags(), "quota")
 	config.Argument(c.Flags(), "history")
 	return c
+}
+
+func (s *commands) setAuth(ctx context.Context, name, mode string) error {
+	required := mode == "users"
+	if !required && mode != "certificate" {
+		return exit.Usagef("use certificate or users", "invalid --auth %.40q", mode)
+	}
+	access, err := cluster.OpenKeyspaceAccess(ctx, s.streams, s.Options, name)
+	if err != nil {
+		return err
+	}
+	if err := access.RequireUsers(ctx, required); err != nil {
+		return err
+	}
+	switch {
+	case required && len(access.List.UsersOf(name)) == 0:
+		s.streams.Talk("warning: keyspace %s has no users yet: check its name, and add them with `holdfast access user --keyspace`", name)
+	case !required && !access.OwnCA:
+		s.streams.Talk("warning: no node that responds has --etcd-tls-dir for keyspace %s, so the grants of the cluster still apply", name)
+	}
+	return s.streams.Result(*s.format, fmt.Sprintf("Keyspace %s: auth %s.", name, mode), name, map[string]any{"name": name, "auth": mode})
 }
 
 func parseQuota(text string) (int64, error) {
