@@ -135,5 +135,14 @@ func (c *call) rangeStream(ctx context.Context, s messages) error {
 	if err != nil {
 		return err
 	}
+	// etcd needs several responses for more than ten keys, and the tests of clients rely on that.
+	const singleResponseKeys = 10
+	if len(last.Kvs) > singleResponseKeys {
+		first := &etcdpb.RangeResponse{Kvs: last.Kvs[:singleResponseKeys]}
+		if err := s.SendMsg(&etcdpb.RangeStreamResponse{RangeResponse: first}); err != nil {
+			return err
+		}
+		last.Kvs = last.Kvs[singleResponseKeys:]
+	}
 	return s.SendMsg(&etcdpb.RangeStreamResponse{RangeResponse: last})
 }
