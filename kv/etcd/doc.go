@@ -20,4 +20,9 @@
 //	GATE-6  Each keyspace has a share of the connections and the memory that no other can take.
 //	GATE-7  A snapshot has the keys and the leases of one moment during its call. Its file is
 //	        deleted when the call ends, when its client stalls, and when the disk runs short.
+//	GATE-8  Lock and Campaign succeed only if, at some point during the call, the caller's key
+//	        existed and was the oldest of its name.
+//	GATE-9  A call of Lock or Campaign that fails never deletes a key with which another has
+//	        succeeded, or which another has written since.
+//	GATE-10 Calls that wait are bounded, do not poll, and leave room for all other calls.
 package etcd

@@ -66,6 +66,7 @@ func contextOf(r *http.Request) context.Context {
 func (sp *space) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 	x := newJSONExchange(sp, w, r)
 	defer x.close()
+	x.readToEnd = m.waits
 	ctx := contextOf(r)
 	var err error
 	switch {
@@ -99,6 +100,9 @@ type jsonExchange struct {
 	control *http.ResponseController
 	// responded is set once the status line has been written.
 	responded bool
+	// readToEnd skips what follows the first message. Until the end of the body has been read,
+	// package http neither notices that the client has left, nor lifts its read timeout.
+	readToEnd bool
 
 	// reading is held while the request is read, and guards the fields up to held.
 	reading sync.Mutex
@@ -156,6 +160,9 @@ func (x *jsonExchange) RecvMsg(m any) error {
 	var text json.RawMessage
 	x.size = 0
 	err := x.decoder.Decode(&text)
+	if err == nil && x.readToEnd {
+		_, err = io.Copy(io.Discard, x)
+	}
 	if _, isStatus := status.FromError(err); err == io.EOF || err != nil && isStatus {
 		return err
 	}

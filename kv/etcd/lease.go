@@ -16,9 +16,17 @@ func (c *call) leaseResponse(r reply, i int) *etcdpb.LeaseResponse {
 	return r.Leases[i]
 }
 
+// newLeaseID returns an ID that is hard to guess. The IDs of one node increase, because leases with
+// the same deadline are listed by ID, and etcd lists them in the order of their grants.
+func (s *Server) newLeaseID() int64 {
+	const maxStep = 1 << 40 // The IDs wrap around after millions of grants.
+	s.lastLease.CompareAndSwap(0, rand.Int64())
+	return max(1, s.lastLease.Add(1+rand.Int64N(maxStep))&math.MaxInt64)
+}
+
 func (c *call) grant(ctx context.Context, req *etcdpb.LeaseGrantRequest) (*etcdpb.LeaseResponse, error) {
 	if req.ID == 0 {
-		req.ID = 1 + rand.Int64N(math.MaxInt64)
+		req.ID = c.newLeaseID()
 	}
 	r, err := c.write(ctx, &etcdpb.Command{Grant: req}, c.anyKey(auth.Write))
 	if err != nil {

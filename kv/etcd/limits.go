@@ -96,9 +96,18 @@ func intakeLimits(keyspaces int, l RequestLimits) func(fullMethod string) *intak
 	// However small the share is, it has room for a few of the largest messages.
 	call.Budget.Open = max(call.Budget.Open, 2*(call.Message+call.Elements))
 	call.Budget.Buffered = max(call.Budget.Buffered, 4*call.Message)
+	// Calls that wait for a lock must leave room for the call that releases it (GATE-10).
+	waiting := new(*call)
+	waiting.Budget = &intake.Budget{Open: call.Budget.Open, Buffered: call.Budget.Buffered}
 	others := map[string]*intake.Limits{
 		"/" + watchMethod:                  watch,
 		"/" + keepAliveMethod:              keepAlive,
+		"/" + lockMethod:                   waiting,
+		"/" + campaignMethod:               waiting,
+		"/" + observeMethod:                waiting,
+		bridge.Methods + "lock":            plainLimits(waiting),
+		bridge.Methods + "campaign":        plainLimits(waiting),
+		bridge.Methods + "observe":         plainLimits(waiting),
 		bridge.Methods + "watch":           plainLimits(watch),
 		bridge.Methods + "keepalive":       plainLimits(keepAlive),
 		bridge.Methods + bridge.OtherClass: plainLimits(call),
@@ -107,7 +116,7 @@ func intakeLimits(keyspaces int, l RequestLimits) func(fullMethod string) *intak
 }
 
 // plainClasses are the ends of the gateway's paths that have a row in intakeLimits.
-var plainClasses = []string{"watch", "keepalive"}
+var plainClasses = []string{"watch", "keepalive", "lock", "campaign", "observe"}
 
 // plainLimits returns the limits of the plain requests over HTTP/2 that share a budget with a kind
 // of gRPC call. The gateway counts their messages itself.

@@ -22,6 +22,8 @@ type method struct {
 	public bool
 	// early is set if it does not wait for the verification of its address.
 	early bool
+	// waits is set if it waits in the lobby, for as long as its client wants.
+	waits bool
 }
 
 // handler executes a method. It has one of unary, stream and refusal.
@@ -48,6 +50,9 @@ func unary[Request, Response any](handle func(*call, context.Context, *Request) 
 const (
 	keepAliveMethod = "etcdserverpb.Lease/LeaseKeepAlive"
 	watchMethod     = "etcdserverpb.Watch/Watch"
+	lockMethod      = "v3lockpb.Lock/Lock"
+	campaignMethod  = "v3electionpb.Election/Campaign"
+	observeMethod   = "v3electionpb.Election/Observe"
 )
 
 var served = []method{
@@ -64,6 +69,14 @@ var served = []method{
 	{name: keepAliveMethod, paths: "lease/keepalive", handler: handler{stream: (*call).keepAlive, manyRequests: true}},
 	{name: "etcdserverpb.Lease/LeaseTimeToLive", paths: "lease/timetolive kv/lease/timetolive", handler: unary((*call).timeToLive)},
 	{name: "etcdserverpb.Lease/LeaseLeases", paths: "lease/leases kv/lease/leases", handler: unary((*call).leases)},
+
+	{name: lockMethod, paths: "lock/lock", handler: unary((*call).lock), waits: true},
+	{name: "v3lockpb.Lock/Unlock", paths: "lock/unlock", handler: unary((*call).unlock)},
+	{name: campaignMethod, paths: "election/campaign", handler: unary((*call).campaign), waits: true},
+	{name: "v3electionpb.Election/Proclaim", paths: "election/proclaim", handler: unary((*call).proclaim)},
+	{name: "v3electionpb.Election/Leader", paths: "election/leader", handler: unary((*call).leader)},
+	{name: observeMethod, paths: "election/observe", handler: handler{stream: (*call).observe}, waits: true},
+	{name: "v3electionpb.Election/Resign", paths: "election/resign", handler: unary((*call).resign)},
 
 	{name: "etcdserverpb.Cluster/MemberList", paths: "cluster/member/list", handler: unary((*call).memberList), public: true},
 	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status), early: true},
@@ -87,8 +100,6 @@ var refused = []struct{ service, methods, paths, refusal string }{
 		"etcdserverpb.Auth", "UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole " +
 			"RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission", "auth/user/ auth/role/", "use `holdfast access`",
 	},
-	{"v3lockpb.Lock", "Lock Unlock", "lock/", "use the client's own locks, which are built on keys and leases, as `etcdctl lock` is"},
-	{"v3electionpb.Election", "Campaign Proclaim Leader Observe Resign", "election/", "use the client's own elections, which are built on keys and leases, as `etcdctl elect` is"},
 }
 
 // allMethods returns the methods that are served, and those that are refused.

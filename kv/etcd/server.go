@@ -64,12 +64,15 @@ type Limits struct {
 	Page uint32
 	// Renewals bounds the leases that share one log entry.
 	Renewals int
-	Stream   stream.Limits
+	// Waiters bounds the open calls of Lock, Campaign and Observe.
+	Waiters int
+	Stream  stream.Limits
 }
 
 func (l *Limits) setDefaults() {
 	l.Memory = cmp.Or(l.Memory, defaultMemory)
 	l.Renewals = cmp.Or(l.Renewals, keyspace.MaxRenewals)
+	l.Waiters = cmp.Or(l.Waiters, defaultWaiters)
 	standard := stream.DefaultLimits()
 	l.Stream.Window = cmp.Or(l.Stream.Window, standard.Window)
 	l.Stream.Response = cmp.Or(l.Stream.Response, standard.Response)
@@ -129,6 +132,8 @@ type Server struct {
 	running          sync.WaitGroup
 	// decoding lets one large JSON message be decoded at a time.
 	decoding sync.Mutex
+	// lastLease is the state of newLeaseID.
+	lastLease atomic.Int64
 	// building is held while a snapshot file is built.
 	building semaphore
 }
@@ -149,6 +154,7 @@ type space struct {
 	// wanted is signaled when a call waits for the verification of an address, or outdated is set.
 	wanted  chan struct{}
 	feed    feed
+	lobby   lobby
 	known   lastKnown
 	metrics metrics
 	// snapshots has a slot for each snapshot file.
@@ -170,7 +176,10 @@ func Start(cfg Config) *Server {
 	}
 	conns := &service.Pool{Size: int64(cmp.Or(cfg.MaxConns, defaultMaxConns)), Tenants: len(s.spaces)}
 	memory := &service.Pool{Size: cfg.Limits.Memory, Tenants: len(s.spaces)}
+	waiters := &service.Pool{Size: int64(cfg.Limits.Waiters) * waiterBytes, Tenants: len(s.spaces)}
+	waitingConns := &service.Pool{Size: conns.Size / 2, Tenants: len(s.spaces)}
 	for _, sp := range s.spaces {
+		sp.lobby.init(waiters, waitingConns)
 		sp.start(conns, memory)
 	}
 	s.running.Go(s.withdrawReassigned)

@@ -22,23 +22,38 @@ type watcher struct {
 	// stream may only be used while the feed is locked. work is signaled when it has work.
 	stream *stream.Stream
 	work   chan struct{}
-	// held counts the memory of the stream's watches and of their unsent events.
-	held *service.Account
+	// life counts the memory of the stream's watches and of their unsent events.
+	life *service.Stream
+	// unregister, if set, stops observing the health of the feed.
+	unregister func() bool
 }
 
-func (c *call) watch(ctx context.Context, s messages) error {
+// openWatcher returns a watcher without watches, which the caller must close, and its context.
+func (c *call) openWatcher(ctx context.Context, s messages) (context.Context, *watcher) {
 	ctx, life := c.openStream(ctx)
-	defer life.Close()
-	w := &watcher{call: c, out: s, work: make(chan struct{}, 1), held: &life.Account}
+	w := &watcher{call: c, out: s, work: make(chan struct{}, 1), life: life}
 	var healthy context.Context
 	c.feed.locked(func() {
 		w.stream = c.feed.hub.NewStream(func() { sleep.Wake(w.work) })
 		healthy = c.feed.healthy
 	})
-	defer c.feed.locked(w.stream.Close)
 	if requiresLeader(ctx) {
-		defer context.AfterFunc(healthy, func() { life.Cancel(context.Cause(healthy)) })()
+		w.unregister = context.AfterFunc(healthy, func() { life.Cancel(context.Cause(healthy)) })
 	}
+	return ctx, w
+}
+
+func (w *watcher) close() {
+	if w.unregister != nil {
+		w.unregister()
+	}
+	w.feed.locked(w.stream.Close)
+	w.life.Close()
+}
+
+func (c *call) watch(ctx context.Context, s messages) error {
+	ctx, w := c.openWatcher(ctx, s)
+	defer w.close()
 	requests := receive(ctx, s, 0, func(req *etcdpb.WatchRequest) *etcdpb.WatchRequest { return req })
 	arriving := requests.values
 	ticks := time.NewTicker(c.cfg.ProgressInterval)
@@ -116,7 +131,7 @@ func (w *watcher) step(ctx context.Context) error {
 		})
 		var err error
 		switch {
-		case !w.held.Resize(bytes):
+		case !w.life.Resize(bytes):
 			return errOverloaded
 		case query != nil:
 			err = w.catchUp(ctx, query)

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -36,6 +37,13 @@ func (s *Service) OpenStream(ctx context.Context, from Origin, opts StreamOption
 		ctx, stream.Cancel, stream.release = s.callContext(ctx, from, s.stopping)
 	}
 	return ctx, stream
+}
+
+// CancelOnDenial ends the stream, whose context is ctx, as soon as its client fails a check.
+func (s *Stream) CancelOnDenial(ctx context.Context, caller Caller, check func(*auth.Permit) error) {
+	if !caller.trusted {
+		go cancelOnDenial(ctx, s.Cancel, caller, check)
+	}
 }
 
 // Close ends the context of the stream, and releases its memory.

@@ -129,7 +129,7 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 	if c.RequireLeader {
 		ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
 	}
-	s, err := c.conns[c.Gzip].NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/etcdserverpb."+m.Name)
+	s, err := c.conns[c.Gzip].NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, m.fullName())
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func (c Client) post(ctx context.Context, m Method, requests []proto.Message) (f
 		}
 		var err error
 		switch {
-		case m == Watch || m == KeepAlive:
+		case m == Watch || m == KeepAlive || m == Observe:
 			err = json.Unmarshal(text, &message)
 		case resp.StatusCode == http.StatusOK:
 			message.Result = text
