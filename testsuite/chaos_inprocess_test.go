@@ -63,6 +63,7 @@ var checks = []string{
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked",
+	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
@@ -155,6 +156,7 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch,
 		etcdtest.Grant, etcdtest.Revoke, etcdtest.KeepAlive, etcdtest.TimeToLive, etcdtest.Leases, etcdtest.RangeStream,
 		etcdtest.MemberList, etcdtest.Status, etcdtest.Alarm, etcdtest.Defragment, etcdtest.AuthStatus, etcdtest.Authenticate,
+		etcdtest.Lock, etcdtest.Unlock, etcdtest.Campaign, etcdtest.Proclaim, etcdtest.Leader, etcdtest.Observe, etcdtest.Resign,
 	} {
 		succeeded["etcd "+m.Name] = false
 	}

@@ -43,6 +43,7 @@ var activities = []struct {
 	{"redis-dialog", newRedisDialog},
 	{"etcd", newEtcdClients},
 	{"etcd-crowd", newEtcdCrowd},
+	{"etcd-locks", newEtcdLocks},
 	{"cut-off", newCutOff},
 	{"restoration", newRestoration},
 	{"revocation", newRevocation},

@@ -23,6 +23,7 @@ const (
 	sequentialKeyspace = "chaos"
 	crowdedKeyspace    = "chaos-2"
 	visitedKeyspace    = "visited"
+	lockedKeyspace     = "locked"
 	// operatedKeyspace gets a quota, full disks and a mistyped name.
 	operatedKeyspace = "operated"
 )
@@ -30,6 +31,7 @@ const (
 // keyspacePorts leaves a gap for the keyspace of the load trials.
 var keyspacePorts = map[string]uint16{
 	sequentialKeyspace: etcdPort, crowdedKeyspace: etcdPort + 2, visitedKeyspace: etcdPort + 3, operatedKeyspace: etcdPort + 4,
+	lockedKeyspace: etcdPort + 5,
 }
 
 // progressInterval lets a watch without events learn soon that it has caught up.
