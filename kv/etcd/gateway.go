@@ -80,8 +80,7 @@ func (sp *space) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 	case m.unary != nil:
 		err = x.serveUnary(ctx, m)
 	default:
-		// HTTP/2 is always full duplex. Any other error means that the connection is closed, which
-		// the next read or write reports.
+		// An error means that the connection is closed, which the next read or write reports.
 		_, _ = x.control.EnableFullDuplex(), x.control.SetReadDeadline(time.Time{})
 		if err = sp.serveStream(ctx, m, x); err == nil {
 			x.beginStream()

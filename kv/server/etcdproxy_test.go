@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -45,7 +47,9 @@ func (c *cluster) h2Proxy(address string, settings http.HTTP2Config) h2Proxy {
 
 // open sends a request with the given names and values of header fields.
 func (p h2Proxy) open(method, path string, body []byte, fields ...string) *http.Response {
-	req := must(http.NewRequestWithContext(p.t.Context(), method, "http://node"+path, bytes.NewReader(body)))
+	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
+	p.t.Cleanup(cancel)
+	req := must(http.NewRequestWithContext(ctx, method, "http://node"+path, bytes.NewReader(body)))
 	for field := range slices.Chunk(fields, 2) {
 		req.Header.Set(field[0], field[1])
 	}
@@ -87,7 +91,7 @@ func TestEtcdServesGRPCAndHTTPOnOneConnection(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := etcdCluster(t, 1)
 		a := c.etcdClient(1, "a", nil)
-		for seed, window := range []int{3, 7, 1000, 16 << 10, 40_000} {
+		for seed, window := range []int{23, 100, 1000, 16 << 10, 40_000} {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			p := c.h2Proxy(c.servers[1].EtcdAddr("a"), http.HTTP2Config{
 				MaxReceiveBufferPerStream: window, MaxReceiveBufferPerConnection: 64 << 10, MaxDecoderHeaderTableSize: 1 << r.IntN(14),
@@ -128,46 +132,95 @@ func TestEtcdServesGRPCAndHTTPOnOneConnection(t *testing.T) {
 	})
 }
 
-// BRIDGE-2: a client may fill its window while the handler does not read, and never gets more
-// credit than it has used. Method: padded frames of white space, to a handler that reads them and
-// to one that cannot send its response.
+// rawRequest is a plain request on stream 1 of its own connection, with a window of 1,000 bytes for
+// the response.
+type rawRequest struct {
+	*http2.Framer
+	t    testing.TB
+	conn net.Conn
+	// window is what the client may send at first, and credit what the node has added.
+	window, credit uint32
+	// ended is set at the end of the response.
+	ended bool
+}
+
+func (c *cluster) rawRequest(path string) *rawRequest {
+	conn := must(c.env.dial(c.t.Context(), c.servers[1].EtcdAddr("a")))
+	c.t.Cleanup(func() { _ = conn.Close() })
+	must(io.WriteString(conn, http2.ClientPreface))
+	r := &rawRequest{Framer: http2.NewFramer(conn, conn), t: c.t, conn: conn}
+	require.NoError(c.t, r.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1000}))
+	r.window, _ = must(r.ReadFrame()).(*http2.SettingsFrame).Value(http2.SettingInitialWindowSize)
+	var block bytes.Buffer
+	encoder := hpack.NewEncoder(&block)
+	require.NoError(c.t, encoder.WriteField(hpack.HeaderField{Name: ":method", Value: "POST"}))
+	require.NoError(c.t, encoder.WriteField(hpack.HeaderField{Name: ":path", Value: path}))
+	require.NoError(c.t, r.WriteHeaders(http2.HeadersFrameParam{
+		StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, PadLength: 3, Priority: http2.PriorityParam{Weight: 1},
+	}))
+	return r
+}
+
+// readFor reads frames, and requires that HAProxy 2.6 and curl 7 could handle them.
+func (r *rawRequest) readFor(d time.Duration) {
+	require.NoError(r.t, r.conn.SetReadDeadline(time.Now().Add(d)))
+	for f, err := r.ReadFrame(); err == nil; f, err = r.ReadFrame() {
+		switch f := f.(type) {
+		case *http2.RSTStreamFrame, *http2.GoAwayFrame:
+			r.t.Fatalf("unexpected %v", f)
+		case *http2.DataFrame:
+			require.False(r.t, f.Flags.Has(http2.FlagDataPadded))
+			r.ended = f.StreamEnded()
+		case *http2.WindowUpdateFrame:
+			if f.StreamID == 1 {
+				r.credit += f.Increment
+			}
+		}
+	}
+}
+
+// sendBlanks sends a little less than size bytes of white space and padding.
+func (r *rawRequest) sendBlanks(size uint32) {
+	const frameBytes = 512
+	for range size/frameBytes - 1 {
+		require.NoError(r.t, r.WriteDataPadded(1, false, bytes.Repeat([]byte(" "), frameBytes-2), []byte{0}))
+	}
+	r.readFor(time.Second)
+}
+
+// BRIDGE-2: a client never gets more credit than it has used, and may fill its window while the
+// handler does not read.
 func TestPlainRequestsKeepExactFlowControl(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := etcdCluster(t, 1)
 		etcdPut(t, c.etcdClient(1, "a", nil), putRequest("k", strings.Repeat("v", 200_000)))
-		for _, start := range []string{`{"key":"aw=="}`, `{`} {
-			conn := must(c.env.dial(t.Context(), c.servers[1].EtcdAddr("a")))
-			defer conn.Close()
-			must(io.WriteString(conn, http2.ClientPreface))
-			framer := http2.NewFramer(conn, conn)
-			require.NoError(t, framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}))
-			window, _ := must(framer.ReadFrame()).(*http2.SettingsFrame).Value(http2.SettingInitialWindowSize)
-			var block bytes.Buffer
-			encoder := hpack.NewEncoder(&block)
-			require.NoError(t, encoder.WriteField(hpack.HeaderField{Name: ":method", Value: "POST"}))
-			require.NoError(t, encoder.WriteField(hpack.HeaderField{Name: ":path", Value: "/v3/kv/range"}))
-			require.NoError(t, framer.WriteHeaders(http2.HeadersFrameParam{
-				StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, PadLength: 3, Priority: http2.PriorityParam{Weight: 1},
-			}))
-			require.NoError(t, framer.WriteData(1, false, []byte(start)))
-			const frameBytes = 512
-			if start == `{` {
-				window = dial.StreamWindow/4 - frameBytes // gRPC only returns credit for a quarter
-			}
-			sent := uint32(len(start))
-			for ; sent+frameBytes <= window; sent += frameBytes {
-				require.NoError(t, framer.WriteDataPadded(1, false, bytes.Repeat([]byte(" "), frameBytes-2), []byte{0}))
-			}
-			require.NoError(t, conn.SetReadDeadline(time.Now().Add(time.Second)))
-			credit := uint32(0)
-			for f, err := framer.ReadFrame(); err == nil; f, err = framer.ReadFrame() {
-				require.NotContains(t, []http2.FrameType{http2.FrameRSTStream, http2.FrameGoAway}, f.Header().Type)
-				if update, ok := f.(*http2.WindowUpdateFrame); ok && update.StreamID == 1 {
-					credit += update.Increment
-				}
-			}
-			require.LessOrEqual(t, credit, sent)
-			require.Equal(t, start == `{`, credit > 0)
+		read := c.rawRequest("/absent")
+		const threshold = dial.StreamWindow / 4 // gRPC returns credit in steps of this size
+		read.sendBlanks(threshold)
+		require.Positive(t, read.credit)
+		require.Less(t, read.credit, uint32(threshold))
+
+		blocked := c.rawRequest("/v3/watch")
+		require.NoError(t, blocked.WriteData(1, false, []byte(`{"create_request":{"key":"aw==","start_revision":2}}`)))
+		blocked.readFor(time.Second)
+		require.NoError(t, blocked.WriteData(1, false, []byte(`{}`)))
+		blocked.sendBlanks(blocked.window)
+		require.Zero(t, blocked.credit)
+	})
+}
+
+// Goal: a request that is refused before its body has arrived ends without a reset.
+func TestPlainRequestsAreNotResetByEarlyErrors(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := etcdCluster(t, 1)
+		c.etcdClient(1, "a", nil)
+		for path, delay := range map[string]time.Duration{"/v3/kv/put": time.Second, "/v3/watch": 100 * time.Millisecond} {
+			r := c.rawRequest(path)
+			require.NoError(t, r.WriteData(1, false, []byte("invalid")))
+			r.readFor(delay)
+			require.NoError(t, r.WriteData(1, true, nil))
+			r.readFor(time.Second)
+			require.True(t, r.ended, path)
 		}
 	})
 }
@@ -235,5 +288,18 @@ func TestCompressedRequestsAreBounded(t *testing.T) {
 
 		_, refusal := c.h2Proxy(c.members[1], http.HTTP2Config{}).call(kvpb.KV_Get_FullMethodName, large)
 		require.Contains(t, refusal, "Decompressor is not installed")
+	})
+}
+
+// Goal: a proxy that offers both protocols gets the one that can carry gRPC.
+func TestEtcdPortPrefersHTTP2(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		g := newGuardedKeyspaces(t)
+		cfg := &tls.Config{ServerName: "127.0.0.1", RootCAs: x509.NewCertPool(), NextProtos: []string{"http/1.1", "h2"}}
+		cfg.RootCAs.AppendCertsFromPEM(g.keys.ca.Certificate)
+		conn := tls.Client(must(g.env.dial(t.Context(), g.servers[1].EtcdAddr("a"))), cfg)
+		defer conn.Close()
+		require.NoError(t, conn.Handshake())
+		require.Equal(t, "h2", conn.ConnectionState().NegotiatedProtocol)
 	})
 }

@@ -11,8 +11,8 @@
 //
 //	BRIDGE-1  The header blocks of a connection pass unchanged until its first plain request. The
 //	          DATA frames of gRPC calls always do.
-//	BRIDGE-2  The client gets flow control credit for no more than it has sent, and is charged for
-//	          exactly what gRPC has sent.
+//	BRIDGE-2  The windows of flow control do not drift, although the translation inserts bytes into
+//	          requests and removes bytes from responses.
 //	BRIDGE-3  A connection holds at most one frame and one header block in each direction, besides
 //	          its read buffer and a few bytes for each open request.
 //	BRIDGE-4  A response that was cut short does not look complete.

@@ -53,16 +53,11 @@ func (f frame) content() ([]byte, error) {
 	return f[from:to], nil
 }
 
-// appendFrame appends a frame whose payload consists of the given parts.
-func appendFrame(dst []byte, kind http2.FrameType, flags http2.Flags, stream uint32, parts ...[]byte) []byte {
-	start := len(dst)
-	dst = append(dst, 0, 0, 0, 0, byte(flags))
+func appendFrame(dst []byte, kind http2.FrameType, flags http2.Flags, stream uint32, payload []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(payload))<<8|uint32(kind))
+	dst = append(dst, byte(flags))
 	dst = binary.BigEndian.AppendUint32(dst, stream)
-	for _, part := range parts {
-		dst = append(dst, part...)
-	}
-	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-frameHeaderBytes)<<8|uint32(kind))
-	return dst
+	return append(dst, payload...)
 }
 
 // headerBlock decodes the header blocks of one direction, and holds the current one. It must see

@@ -26,6 +26,9 @@ const (
 	MaxMessage = maxPayload + 16
 	// fieldsKey is the metadata with the header fields. Each value is a name, a space and a value.
 	fieldsKey = "http"
+	// linger is how long a finished response waits for the end of its request. gRPC resets a stream
+	// whose request is still open, and curl 7 then discards the response.
+	linger = 250 * time.Millisecond
 )
 
 // Register serves the plain requests of each Conn with the Handler and the ReadTimeout of an HTTP
@@ -50,9 +53,12 @@ func IsPlain(ctx context.Context) bool {
 
 func serve(stream grpc.ServerStream, with *http.Server) error {
 	body, arriving := io.Pipe()
-	defer body.Close()
-	go func() { arriving.CloseWithError(receiveBody(stream, arriving)) }()
-	w := &responseWriter{stream: stream, header: http.Header{}}
+	received := make(chan struct{})
+	go func() {
+		defer close(received)
+		arriving.CloseWithError(receiveBody(stream, arriving))
+	}()
+	w := &responseWriter{stream: stream, body: body, header: http.Header{}}
 	w.readTimer = time.AfterFunc(with.ReadTimeout, func() { arriving.CloseWithError(os.ErrDeadlineExceeded) })
 	defer w.readTimer.Stop()
 	if r, err := requestOf(stream.Context(), body); err != nil {
@@ -61,7 +67,13 @@ func serve(stream grpc.ServerStream, with *http.Server) error {
 		w.omitsBody = r.Method == http.MethodHead
 		with.Handler.ServeHTTP(w, r)
 	}
-	return w.FlushError()
+	w.WriteHeader(http.StatusOK)
+	_ = body.Close() // it does not fail
+	select {
+	case <-received:
+	case <-time.After(linger):
+	}
+	return w.err
 }
 
 // receiveBody copies the body of a request. It returns io.EOF if that is complete.
@@ -71,9 +83,7 @@ func receiveBody(stream grpc.ServerStream, to io.Writer) error {
 		if err := stream.RecvMsg(piece); err != nil {
 			return err
 		}
-		if _, err := to.Write(piece.Value); err != nil {
-			return err
-		}
+		_, _ = to.Write(piece.Value) // what the handler has left unread is discarded
 	}
 }
 
@@ -100,9 +110,10 @@ func requestOf(ctx context.Context, body io.ReadCloser) (r *http.Request, err er
 type responseWriter struct {
 	stream grpc.ServerStream
 	header http.Header
-	// readTimer ends the body of the request.
-	readTimer            *time.Timer
-	responded, omitsBody bool
+	// body is that of the request, and readTimer ends it.
+	body                             io.Reader
+	readTimer                        *time.Timer
+	responded, omitsBody, fullDuplex bool
 	// err is the first failure to send.
 	err error
 }
@@ -116,6 +127,10 @@ func (w *responseWriter) WriteHeader(code int) {
 		return
 	}
 	w.responded = true
+	if !w.fullDuplex {
+		// A client that sees an error status stops sending, and never ends its request (see linger).
+		_, _ = io.Copy(io.Discard, w.body)
+	}
 	w.header.Del("Connection") // HTTP/2 forbids it
 	fields := []string{":status " + strconv.Itoa(code)}
 	for name, values := range w.header {
@@ -148,6 +163,12 @@ func (w *responseWriter) Write(b []byte) (int, error) {
 func (w *responseWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	return w.err
+}
+
+// EnableFullDuplex serves http.ResponseController.
+func (w *responseWriter) EnableFullDuplex() error {
+	w.fullDuplex = true
+	return nil
 }
 
 // SetReadDeadline serves http.ResponseController.

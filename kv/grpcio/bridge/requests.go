@@ -44,6 +44,9 @@ type Conn struct {
 	mu        sync.Mutex
 	exchanges map[uint32]*exchange
 	inserted  uint32
+	// removed has the bytes that gRPC has written and the client has not got, for each stream and
+	// under 0 for the connection.
+	removed map[uint32]uint32
 }
 
 // exchange is an open plain request.
@@ -64,7 +67,7 @@ type exchange struct {
 func NewConn(raw net.Conn, classes []string) *Conn {
 	return &Conn{
 		Conn: raw, classes: classes, reader: bufio.NewReaderSize(raw, dial.BufferBytes), unchanged: len(http2.ClientPreface),
-		request: newHeaderBlock(), response: newHeaderBlock(), exchanges: map[uint32]*exchange{},
+		request: newHeaderBlock(), response: newHeaderBlock(), exchanges: map[uint32]*exchange{}, removed: map[uint32]uint32{},
 	}
 }
 
@@ -105,6 +108,9 @@ func (c *Conn) readFrame() error {
 	if err != nil {
 		return err
 	}
+	if c.mixed.Load() && c.refund() {
+		return nil
+	}
 	if f.hasFields() || c.request.open {
 		return c.readFields(f)
 	}
@@ -122,6 +128,19 @@ func (c *Conn) readFrame() error {
 		return c.beginMessage(x, f)
 	}
 	return nil
+}
+
+// refund gives gRPC its credit for the removed bytes back, and reports whether there were any. That
+// can wait for the client's next frame, since a client renews its window long before the last few
+// percent. At worst, that frame is the answer to a keepalive ping.
+func (c *Conn) refund() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for stream, size := range c.removed {
+		c.rewritten = appendFrame(c.rewritten, http2.FrameWindowUpdate, 0, stream, binary.BigEndian.AppendUint32(nil, size))
+	}
+	clear(c.removed)
+	return len(c.rewritten) > 0
 }
 
 // beginMessage inserts a frame that makes a wrapperspb.BytesValue of the content of f.
@@ -158,7 +177,7 @@ func (c *Conn) readFields(f frame) error {
 	case begins:
 		c.rewritten = appendBlock(nil, b.stream, b.end, b.fields...)
 	default: // gRPC would close the connection because of trailers, and no handler needs them.
-		c.rewritten = appendFrame(nil, http2.FrameData, b.end, b.stream)
+		c.rewritten = appendFrame(nil, http2.FrameData, b.end, b.stream, nil)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (c *Conn) translate(dst []byte, f frame) ([]byte, error) {
 	case f.kind() == http2.FrameWindowUpdate:
 		return appendWindowUpdate(dst, f, &x.inserted), nil
 	case f.kind() == http2.FrameData:
-		return x.appendBody(dst, f), nil
+		return c.appendBody(dst, x, f), nil
 	case f.kind() == http2.FrameRSTStream:
 		delete(c.exchanges, f.stream())
 	}
@@ -110,27 +110,25 @@ func appendWindowUpdate(dst []byte, f frame, inserted *uint32) []byte {
 	return binary.BigEndian.AppendUint32(dst, increment-withheld)
 }
 
-// appendBody appends the content of the messages in a DATA frame. Their headers become padding,
-// which counts for flow control just as they did (BRIDGE-2).
-func (x *exchange) appendBody(dst []byte, f frame) []byte {
-	var zeros [messageHeaderBytes]byte
+// appendBody appends the content of the messages in a DATA frame. Padding in place of their headers
+// would need no refund, but HAProxy 2.6 loses its place after a padded frame.
+func (c *Conn) appendBody(dst []byte, x *exchange, f frame) []byte {
 	for data := f[frameHeaderBytes:]; len(data) > 0; {
-		padding := 0
-		if x.rest == 0 {
-			padding = copy(x.header[x.filled:], data)
-			x.filled += padding
+		if x.rest > 0 {
+			size := min(len(data), x.rest)
+			dst = appendFrame(dst, http2.FrameData, 0, f.stream(), data[:size])
+			x.rest -= size
+			data = data[size:]
+			continue
 		}
+		size := copy(x.header[x.filled:], data)
+		data = data[size:]
+		c.removed[f.stream()] += uint32(size)
+		c.removed[0] += uint32(size)
+		x.filled += size
 		if x.filled == messageHeaderBytes {
 			x.filled = 0
 			x.rest = int(binary.BigEndian.Uint32(x.header[1:]))
-		}
-		content := data[padding:min(len(data), padding+x.rest)]
-		x.rest -= len(content)
-		data = data[padding+len(content):]
-		if padding == 0 {
-			dst = appendFrame(dst, http2.FrameData, 0, f.stream(), content)
-		} else {
-			dst = appendFrame(dst, http2.FrameData, http2.FlagDataPadded, f.stream(), []byte{byte(padding - 1)}, content, zeros[1:padding])
 		}
 	}
 	return dst
@@ -154,7 +152,7 @@ func (c *Conn) translateBlock(dst []byte, b *headerBlock) []byte {
 		x.responded = true
 		return appendBlock(dst, b.stream, b.end, responseFields(b)...)
 	case hasCode(b, codes.OK):
-		return appendFrame(dst, http2.FrameData, http2.FlagDataEndStream, b.stream)
+		return appendFrame(dst, http2.FrameData, http2.FlagDataEndStream, b.stream, nil)
 	}
 	return appendFrame(dst, http2.FrameRSTStream, 0, b.stream, []byte{3: byte(http2.ErrCodeInternal)}) // BRIDGE-4
 }
