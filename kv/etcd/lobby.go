@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/service"
@@ -66,8 +65,6 @@ func (l *lobby) throttled(ctx context.Context, request func() (reply, error)) (r
 	case l.requests <- struct{}{}:
 		defer func() { <-l.requests }()
 		return request()
-	case <-time.After(requestTimeout):
-		return reply{}, errTimeout
 	case <-ctx.Done():
 		return reply{}, streamError(ctx, ctx.Err())
 	}
