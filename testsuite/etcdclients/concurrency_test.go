@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 )
@@ -75,6 +76,26 @@ func (a *application) lock(ctx context.Context, c *clientv3.Client) error {
 	})
 }
 
+// lockThroughService takes the same mutex as lock.
+func (a *application) lockThroughService(ctx context.Context, c *clientv3.Client) error {
+	return inSession(ctx, c, func(s *concurrency.Session) error {
+		service := v3lockpb.NewLockClient(c.ActiveConnection())
+		held, err := service.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(prefix + "mutex"), Lease: int64(s.Lease())})
+		if err != nil {
+			return err
+		}
+		if err := a.exclusively(&a.holders, "holders of the mutex", func() error {
+			response, err := c.Get(ctx, string(held.Key))
+			assert.True(a.t, err != nil || response.Count == 1, "the holder of the mutex has no key")
+			return err
+		}); err != nil {
+			return err
+		}
+		_, err = service.Unlock(ctx, &v3lockpb.UnlockRequest{Key: held.Key})
+		return err
+	})
+}
+
 // lead does not resign, so that the revocation of its lease ends the term.
 func (a *application) lead(ctx context.Context, c *clientv3.Client) error {
 	return inSession(ctx, c, func(s *concurrency.Session) error {
@@ -123,7 +144,7 @@ func runApplication(t *testing.T, nodes *cluster, clients ...*clientv3.Client) {
 	defer workers.Wait()
 	defer abort()
 	for _, c := range clients {
-		for _, round := range []func(context.Context, *clientv3.Client) error{a.lock, a.lead, a.count} {
+		for _, round := range []func(context.Context, *clientv3.Client) error{a.lock, a.lockThroughService, a.lead, a.count} {
 			done := new(atomic.Int64)
 			rounds = append(rounds, done)
 			workers.Go(func() {

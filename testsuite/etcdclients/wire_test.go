@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -104,7 +105,11 @@ func (s *server) do(c call) object {
 
 // open sends the only request of a gRPC call.
 func (s *server) open(ctx context.Context, c call) grpc.ClientStream {
-	stream, err := s.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/etcdserverpb."+c.method.name)
+	name := c.method.name
+	if !strings.Contains(name, ".") {
+		name = "etcdserverpb." + name
+	}
+	stream, err := s.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/"+name)
 	require.NoError(s.t, err, s.name)
 	require.NoError(s.t, stream.SendMsg(c.request), s.name)
 	return stream
