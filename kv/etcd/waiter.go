@@ -61,7 +61,7 @@ func (w *waiter) acquire(ctx context.Context, size int) (revision int64, err err
 		return 0, err
 	}
 	revision, err = w.await(ctx, f)
-	if err == nil {
+	if err == nil && ctx.Err() == nil { // A client that has just left would never unlock.
 		return revision, nil
 	}
 	if w.unheld && err != w.errGone {

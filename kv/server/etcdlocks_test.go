@@ -260,7 +260,11 @@ func TestEtcdLockWaitersAreBounded(t *testing.T) {
 			calls = append(calls, l.lock(1+i))
 		}
 		requireStatus(t, l.lock(1000).result(), codes.ResourceExhausted, "too many requests")
-		for i, call := range calls {
+		for _, call := range calls[waiters/2:] {
+			call.cancel()
+		}
+		settleLocks()
+		for i, call := range calls[:waiters/2] {
 			require.NoError(t, call.result())
 			l.unlock(int64(1 + i))
 		}
