@@ -74,6 +74,7 @@ var exhibits = []exhibit{
 	{"holdfast-register", "", []string{"holdfast"}},
 	{"holdfast-burst", "", []string{"holdfast"}},
 	{"holdfast-etcd", "", []string{"holdfast"}},
+	{"holdfast-lock", "", []string{"holdfast"}},
 }
 
 // unavoidable lists the findings that have no control, because no setting avoids them.
