@@ -38,7 +38,7 @@ func tryPut(t *testing.T, c etcdtest.Client, key string) error {
 	return c.Call(t.Context(), etcdtest.Put, putRequest(key, ""), &etcdpb.PutResponse{})
 }
 
-// SEC-3, SEC-4, SEC-7: on an insecure node, a port admits the clients of its CA, while they are valid.
+// SEC-3, SEC-4, SEC-7: on an insecure node, a port admits only valid clients of its CA.
 func TestKeyspaceHasItsOwnCA(t *testing.T) { inVirtualTime(t, testKeyspaceHasItsOwnCA) }
 
 func testKeyspaceHasItsOwnCA(t *testing.T) {

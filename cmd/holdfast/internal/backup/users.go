@@ -265,7 +265,8 @@ func (r *restoration) restoreUsers(ctx context.Context, p *userPlan) error {
 	for _, address := range down {
 		r.warn("the node at %s does not respond: it enforces the restored permissions once it has reached the other nodes", address)
 	}
-	r.result.Users = len(p.list.Users)
+	isMode := func(u users.User) bool { return u.Role == users.RoleKeyspace }
+	r.result.Users = len(slices.DeleteFunc(slices.Clone(p.list.Users), isMode))
 	return err
 }
 
