@@ -74,6 +74,9 @@ func (a *administrator) work(ctx context.Context, pause time.Duration) {
 		if a.request(c) && !a.send(ctx, o) {
 			return
 		}
+		if i%2 == 0 && !a.tenants.change(ctx, o) {
+			return
+		}
 		if i >= len(first) && !a.withdraw(ctx, o) {
 			return
 		}
@@ -129,16 +132,22 @@ func (a *administrator) draw() access.Change {
 var accessActions = map[access.Action]kvpb.AccessAction{
 	access.Grant: kvpb.AccessAction_ACCESS_GRANT, access.AddToken: kvpb.AccessAction_ACCESS_ADD_TOKEN,
 	access.OnlyToken: kvpb.AccessAction_ACCESS_REPLACE_TOKENS, access.SetPassword: kvpb.AccessAction_ACCESS_SET_PASSWORD,
-	access.Revoke: kvpb.AccessAction_ACCESS_REVOKE,
+	access.Revoke: kvpb.AccessAction_ACCESS_REVOKE, access.Import: kvpb.AccessAction_ACCESS_IMPORT,
+	access.RequireUsers: kvpb.AccessAction_ACCESS_REQUIRE_USERS, access.AcceptCertificates: kvpb.AccessAction_ACCESS_ACCEPT_CERTIFICATES,
 }
 
 // request makes a change the pending one, and reports whether it is valid.
 func (a *administrator) request(c access.Change) bool {
 	req := &kvpb.AccessRequest{Action: accessActions[c.Action], Role: c.Role, Names: c.Names}
+	ofKeyspace := access.Name{Role: c.Role}.OfKeyspace()
 	switch {
 	case c.Action == access.Grant:
 		req.Prefixes, req.Read, req.Write = [][]byte{[]byte(c.Need.Key)}, c.Need.Permission&access.Read != 0, c.Need.Permission&access.Write != 0
+	case c.Action == access.Import:
+		req.List = importedList(c)
 	case c.Secret == "":
+	case c.Action == access.SetPassword && ofKeyspace:
+		req.Hash = tenantHashes()[c.Secret]
 	case c.Action == access.SetPassword:
 		req.Hash = passwordHashes[c.Secret]()
 	default:
@@ -153,7 +162,7 @@ func (a *administrator) request(c access.Change) bool {
 	a.run.Logf("ACCESS %+v", c)
 	a.line.Request(next)
 	a.pending = req
-	if c.Secret != "" {
+	if c.Secret != "" && !ofKeyspace {
 		a.secrets = append(a.secrets, access.Principal{Name: access.Name{Role: c.Role, Name: c.Names[0]}, Secret: c.Secret})
 	}
 	return true

@@ -38,8 +38,9 @@ var guardedZones = []string{guardedKeys + "a/", guardedKeys + "a/x/", guardedKey
 // permissions lets visitors call a secure cluster while an administrator changes their permissions.
 // An unsharded cluster has no list of users, so only the roles are tested there.
 type permissions struct {
-	run   *Run
-	admin *administrator
+	run     *Run
+	admin   *administrator
+	tenants *tenants
 	// keyspace has the operator's clients of visitedKeyspace.
 	keyspace etcdEndpoints
 	// removals is set if the plan removes nodes. A removed node denies all users.
@@ -112,6 +113,7 @@ func newPermissions(r *Run) *Activity {
 		p.locked(func() { p.line.Started(n.Number) })
 	})
 	r.Cluster.serveKeyspace(visitedKeyspace)
+	p.tenants = newTenants(p)
 	p.keyspace = r.dialKeyspace(visitedKeyspace)
 	return &Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart, Monitor: func(ctx context.Context) {
 		<-ctx.Done()
@@ -144,6 +146,11 @@ func (p *permissions) attack(ctx context.Context) {
 			}
 		})
 	}
+	wg.Go(func() {
+		for s := p.run.Stream("tenants"); sleep.For(ctx, 5*pause); {
+			p.tenants.visit(ctx, s)
+		}
+	})
 	for sleep.For(ctx, p.run.Plan.HealAt/callsPerVisitor) && p.run.Plan.Sharded() {
 		p.observe()
 	}
@@ -216,6 +223,9 @@ func (p *permissions) finish(ctx context.Context) error {
 	}
 	if p.run.Plan.Upgrade == nil || p.admin.version > 0 { // the feature level may be too low otherwise
 		if err := p.settle(ctx); err != nil {
+			return err
+		}
+		if err := p.tenants.finish(ctx); err != nil {
 			return err
 		}
 		if err := p.tour(ctx); err != nil {

@@ -219,6 +219,7 @@ func mayUseKeyspace(p access.Permission) []access.Need {
 var etcdPlainCalls = []etcdPlainCall{
 	{etcdtest.Compact, &etcdpb.CompactionRequest{Revision: 1}, []access.Need{mayWrite(guardedKeys)}},
 	{etcdtest.Leases, &etcdpb.Empty{}, []access.Need{mayRead(guardedKeys)}},
+	{etcdtest.Snapshot, &etcdpb.Empty{}, []access.Need{mayRead(guardedKeys)}},
 	{etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, mayUseKeyspace(access.Write)},
 	{etcdtest.Txn, &etcdpb.TxnRequest{}, mayUseKeyspace(access.ReadWrite)},
 	{etcdtest.Status, &etcdpb.Empty{}, mayUseKeyspace(access.ReadWrite)},

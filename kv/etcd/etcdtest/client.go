@@ -200,7 +200,7 @@ func (c Client) post(ctx context.Context, m Method, requests []proto.Message) (f
 		}
 		var err error
 		switch {
-		case m == Watch || m == KeepAlive || m == Observe:
+		case m == Watch || m == KeepAlive || m == Snapshot || m == Observe:
 			err = json.Unmarshal(text, &message)
 		case resp.StatusCode == http.StatusOK:
 			message.Result = text

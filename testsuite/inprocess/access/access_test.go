@@ -31,10 +31,10 @@ func TestGrantsAddUpAndLockOutOtherUsers(t *testing.T) {
 func TestOnlyTheTwoNewestTokensAreValid(t *testing.T) {
 	l := after(t, List{}, Change{Need: Need{Permission: Read, Key: ""}},
 		Change{Action: AddToken, Secret: "1"}, Change{Action: AddToken, Secret: "2"}, Change{Action: AddToken, Secret: "3"})
-	require.False(t, l.Allows(Principal{ann.Name, "1"}, Need{}))
-	require.True(t, l.Allows(Principal{ann.Name, "2"}, Need{}))
+	require.False(t, l.Allows(Principal{Name: ann.Name, Secret: "1"}, Need{}))
+	require.True(t, l.Allows(Principal{Name: ann.Name, Secret: "2"}, Need{}))
 	l = after(t, l, Change{Action: Revoke}, Change{Need: Need{Permission: Read, Key: ""}})
-	require.False(t, l.Allows(Principal{ann.Name, "3"}, Need{}))
+	require.False(t, l.Allows(Principal{Name: ann.Name, Secret: "3"}, Need{}))
 	require.True(t, l.Allows(ann, Need{}))
 }
 

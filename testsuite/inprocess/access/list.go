@@ -60,6 +60,8 @@ type Principal struct {
 	Name
 	// Secret is its token or password, or "" if it presents a certificate.
 	Secret string
+	// At is the port that it calls. That only matters for users of keyspaces, and with Port.OwnCA.
+	At Port
 }
 
 // Entry is what a list says about one name.
@@ -88,6 +90,11 @@ const (
 	OnlyToken
 	SetPassword
 	Revoke
+	RequireUsers
+	AcceptCertificates
+	// Import makes Names the only users of a keyspace, each with one grant and a password, and makes
+	// the keyspace require users.
+	Import
 )
 
 // Change is an operator's command.
@@ -106,13 +113,16 @@ const validTokens = 2
 // Apply returns the list after a change. It returns false if the change concerns a user that does
 // not exist or a name that was revoked, which only a new grant may do.
 func (l List) Apply(c Change) (List, bool) {
+	if c.Action == Import {
+		return l.imported(c), true
+	}
 	grants := c.Action == Grant && c.Need.Permission != 0
-	next := List{Restricted: l.Restricted || grants, Entries: map[Name]Entry{}}
+	next := List{Restricted: l.Restricted || grants && c.Role == User, Entries: map[Name]Entry{}}
 	maps.Copy(next.Entries, l.Entries)
 	for _, n := range c.Names {
 		name := Name{c.Role, n}
 		e, known := l.Entries[name]
-		if !grants && c.Action != Revoke && (e.Revoked || !known && c.Role == User) {
+		if !grants && c.Action != Revoke && (e.Revoked || !known && (c.Role == User || name.OfKeyspace())) {
 			return l, false
 		}
 		switch c.Action {
@@ -135,6 +145,9 @@ func (l List) Apply(c Change) (List, bool) {
 			e = Entry{Revoked: true}
 		}
 		next.Entries[name] = e
+		if c.Action == AcceptCertificates || e.Revoked && name.OfKeyspace() {
+			delete(next.Entries, name)
+		}
 	}
 	return next, true
 }
@@ -143,7 +156,9 @@ func (l List) Apply(c Change) (List, bool) {
 func (l List) Allows(who Principal, n Need) bool {
 	e := l.Entries[who.Name]
 	switch {
-	case who.Role == "", e.Revoked, who.Secret != "" && who.Secret != e.Password && !slices.Contains(e.Tokens, who.Secret):
+	case who.OfKeyspace(), who.At.OwnCA:
+		return l.allowsAtPort(who, n)
+	case who.Role == "", e.Revoked, who.Secret != "" && !e.has(who.Secret):
 		return false
 	case who.Role == Operator, n.Permission == LogIn:
 		return true
@@ -165,6 +180,10 @@ func (l List) Allows(who Principal, n Need) bool {
 		return n.Permission&has != 0
 	}
 	return len(e.Grants) > 0 && n.Permission&^has == 0
+}
+
+func (e Entry) has(secret string) bool {
+	return secret != "" && (secret == e.Password || slices.Contains(e.Tokens, secret))
 }
 
 // On returns what the grants allow for a key, or for all keys with a prefix.

@@ -1,0 +1,263 @@
+package inprocess
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// These keyspaces share a CA that is not the cluster's, so the operator's clients cannot use them.
+const (
+	tenantKeyspace = "tenant"
+	twinKeyspace   = "tenant-2"
+)
+
+var ownCAPorts = map[string]uint16{tenantKeyspace: etcdPort + 10, twinKeyspace: etcdPort + 11}
+
+func (n *Node) tenantAddress(name string) string {
+	return netip.AddrPortFrom(n.ip, cmp.Or(ownCAPorts[name], keyspacePorts[name])).String()
+}
+
+// Tenants have all that could confuse a node: the same CA, the same names and password hashes in
+// each keyspace, and the name of a user of the cluster.
+var (
+	tenantPorts     = []access.Port{{Keyspace: tenantKeyspace, OwnCA: true}, {Keyspace: twinKeyspace, OwnCA: true}, {Keyspace: visitedKeyspace}}
+	tenantNames     = []string{"ann", "root"}
+	tenantPrefixes  = []string{"", "/a/", "/a/x/", "/b/"}
+	tenantPasswords = []string{"third", "fourth"}
+)
+
+var tenantHashes = sync.OnceValue(func() map[string][]byte {
+	hashes := map[string][]byte{}
+	for _, password := range tenantPasswords {
+		hashes[password], _ = bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost) // both arguments are valid
+	}
+	return hashes
+})
+
+// tenants are the users of keyspaces. They present each credential at their own port and at others.
+type tenants struct {
+	*permissions
+	ca *etcdtest.CA
+	// changes is the administrator's stream for tenants.
+	changes *rand.Rand
+	// tokens has all that were issued or returned by a login. permissions.mu guards it.
+	tokens []tenantCredential
+}
+
+// tenantCredential is a client, and the token that it sends for its secret.
+type tenantCredential struct {
+	who   access.Principal
+	token string
+}
+
+func newTenants(p *permissions) *tenants {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	t := &tenants{permissions: p, ca: etcdtest.NewCA(key), changes: p.run.Stream("tenants/changes")}
+	dir := p.run.TempDir()
+	if err := t.ca.WriteDir(dir); err != nil {
+		p.run.Undecided("the certificate of the tenants: %v", err)
+	}
+	p.run.Cluster.Configure = append(p.run.Cluster.Configure, func(n *Node, cfg *server.Config) {
+		for _, name := range []string{tenantKeyspace, twinKeyspace} {
+			cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: name, Address: n.tenantAddress(name), TLSDir: dir})
+		}
+	})
+	return t
+}
+
+// change changes the users or the mode of a keyspace, and reports whether nothing is left pending.
+func (t *tenants) change(ctx context.Context, o *operator) bool {
+	return !t.run.upgraded.Load() || !t.admin.request(t.drawChange()) || t.admin.send(ctx, o)
+}
+
+func (t *tenants) drawChange() access.Change {
+	s := t.changes
+	port := plan.Pick(s, tenantPorts...)
+	c := access.Change{Role: access.UserOf(port.Keyspace), Names: []string{plan.Pick(s, tenantNames...)}}
+	c.Need = access.Need{Permission: plan.Pick(s, access.Read, access.Write, access.ReadWrite), Key: plan.Pick(s, tenantPrefixes...)}
+	var entry access.Entry
+	t.locked(func() { entry = t.line.Newest().Entries[access.Name{Role: c.Role, Name: c.Names[0]}] })
+	switch n := s.IntN(10); {
+	case n == 0 || len(entry.Grants) == 0 && n < 7:
+		c.Action = access.Import
+		c.Names = plan.Pick(s, c.Names, tenantNames)
+		c.Secret = plan.Pick(s, tenantPasswords...)
+	case n == 1:
+		c.Action = access.Revoke
+	case n < 4:
+		c.Action = access.SetPassword
+		c.Secret = plan.Pick(s, tenantPasswords...)
+	case n < 7:
+		c.Action = plan.Pick(s, access.AddToken, access.OnlyToken)
+		c.Secret = secure.NewToken(ClusterName)
+		t.remember(access.Principal{Name: access.Name{Role: c.Role, Name: c.Names[0]}, Secret: c.Secret}, c.Secret)
+	case n == 7:
+		return access.Change{Action: plan.Pick(s, access.RequireUsers, access.AcceptCertificates), Role: access.Keyspace, Names: []string{port.Keyspace}}
+	}
+	return c
+}
+
+// importedList returns the argument of the request for an access.Import.
+func importedList(c access.Change) []byte {
+	granted := users.PermissionsOf(c.Need.Permission&access.Read != 0, c.Need.Permission&access.Write != 0)
+	var all []users.User
+	for _, name := range c.Names {
+		all = append(all, users.User{Role: c.Role, Name: name, Grants: users.Grants{{Prefix: c.Need.Key, Permissions: granted}}, Password: string(tenantHashes()[c.Secret])})
+	}
+	return users.Append(nil, users.NewImport(users.KeyspaceOf(c.Role), all, true))
+}
+
+func (t *tenants) remember(who access.Principal, token string) {
+	t.locked(func() {
+		if c := (tenantCredential{who, token}); !slices.Contains(t.tokens, c) {
+			t.tokens = append(t.tokens, c)
+		}
+	})
+}
+
+// finish makes more changes in the healed cluster, and visits it once they are in effect.
+func (t *tenants) finish(ctx context.Context) error {
+	const rounds, changes, visits = 2, 5, 6
+	o := newOperator(t.run)
+	defer o.close()
+	for round := range rounds {
+		for n := 0; n < changes && t.admin.version > 0 && t.change(ctx, o); n++ {
+		}
+		if err := t.settle(ctx); err != nil {
+			return err
+		}
+		var visiting sync.WaitGroup
+		for i := range visits {
+			visiting.Go(func() { t.visit(ctx, t.run.Stream(fmt.Sprint("tenants/", round, "/", i))) })
+		}
+		visiting.Wait()
+	}
+	return nil
+}
+
+// visit logs in, and then presents one credential at all ports of a node.
+func (t *tenants) visit(ctx context.Context, s *rand.Rand) {
+	n := plan.Pick(s, t.run.Cluster.Nodes...)
+	if n.Server() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	home := plan.Pick(s, tenantPorts...)
+	c := tenantCredential{who: access.Principal{Name: access.Name{Role: access.UserOf(home.Keyspace), Name: plan.Pick(s, tenantNames...)}, At: home}}
+	t.logIn(ctx, s, n, c.who)
+	t.locked(func() {
+		switch draw := s.IntN(8); {
+		case draw == 0 && len(t.secrets) > 0: // a user of the cluster
+			c.who = t.secrets[len(t.secrets)-1]
+			c.token = c.who.Secret
+		case draw < 6 && len(t.tokens) > 0:
+			c = plan.Pick(s, t.tokens[max(0, len(t.tokens)-6):]...)
+		}
+	})
+	var certificates []tls.Certificate
+	if c.token == "" {
+		claimed := secure.Identity{Cluster: ClusterName, Role: secure.Operator, Name: "o"}
+		certificates = append(certificates, t.ca.Client(c.who.Name.Name, claimed.URI()))
+	}
+	for _, port := range tenantPorts {
+		if c.who.OfKeyspace() || port.OwnCA {
+			c.who.At = port
+			t.useKeys(ctx, s, n, c, etcdtest.WithTLS(t.run.Operator.Net.Dial, plan.Pick[uint16](s, tls.VersionTLS12, tls.VersionTLS13), certificates...))
+		}
+	}
+	if c.who.OfKeyspace() {
+		c.who.At = access.Port{}
+		t.askForTable(ctx, n, c, etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS13, certificates...))
+	}
+}
+
+// check makes a call, and compares its outcome with the model.
+func (t *tenants) check(n *Node, who access.Principal, need access.Need, do func() error) admission {
+	c := &guardedCall{what: fmt.Sprintf("a call at the port %+v", who.At), who: who, node: n.Number, needs: []access.Need{need}}
+	t.locked(func() { c.began = t.line.Mark() })
+	err := do()
+	got := admissionOf(err)
+	if strings.HasPrefix(status.Convert(err).Message(), "etcdserver: authentication ") { // It has failed, or is not enabled.
+		got = denied
+	}
+	t.judge(c, got)
+	if got == denied {
+		t.run.Count("calls of tenants denied", 1)
+	}
+	return got
+}
+
+// logIn tries a password, if the user has one. For other names the node computes a slow hash.
+func (t *tenants) logIn(ctx context.Context, s *rand.Rand, n *Node, who access.Principal) {
+	t.locked(func() { who.Secret = t.line.Newest().Entries[who.Name].Password })
+	if who.Secret == "" {
+		return
+	}
+	if who.At.OwnCA && s.IntN(3) == 0 {
+		who.Secret = plan.Pick(s, tenantPasswords...)
+	}
+	port := dialEtcd(n.tenantAddress(who.At.Keyspace), etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS12))
+	defer port.Close()
+	req := &etcdpb.AuthenticateRequest{Name: who.Name.Name, Password: who.Secret}
+	resp := &etcdpb.AuthenticateResponse{}
+	if t.check(n, who, access.Need{Permission: access.LogIn}, func() error { return port.Call(ctx, etcdtest.Authenticate, req, resp) }) == admitted {
+		t.remember(who, resp.Token)
+		t.run.Count("logins of tenants", 1)
+	}
+}
+
+// useKeys has its operations in the branch that is not executed, since the keys of visitedKeyspace
+// belong to the visitors.
+func (t *tenants) useKeys(ctx context.Context, s *rand.Rand, n *Node, c tenantCredential, open dial.Func) {
+	port := dialEtcd(n.tenantAddress(c.who.At.Keyspace), open)
+	defer port.Close()
+	port.Token = c.token
+	port.JSON = s.IntN(3) == 0
+	for _, prefix := range tenantPrefixes {
+		op := plan.Pick(s, etcdOperations...)
+		need := access.Need{Permission: op.need, Key: prefix + "k"}
+		req := &etcdpb.TxnRequest{Failure: []*etcdpb.RequestOp{op.on([]byte(need.Key))}}
+		if t.check(n, c.who, need, func() error { return port.Call(ctx, etcdtest.Txn, req, &etcdpb.Empty{}) }) == admitted {
+			t.run.Count("calls of tenants allowed", 1)
+		}
+	}
+}
+
+// askForTable makes the one request at the node's main port that any authenticated client may make.
+func (t *tenants) askForTable(ctx context.Context, n *Node, c tenantCredential, open dial.Func) {
+	conn, err := dial.Node(n.Address(), open)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	if c.token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, dial.TokenKey, dial.TokenScheme+c.token)
+	}
+	t.check(n, c.who, access.Need{}, func() error {
+		return errorOf(kvpb.NewKVClient(conn).Do(ctx, &kvpb.Request{Kind: kvpb.RequestKind_TABLE}))
+	})
+}
