@@ -118,6 +118,20 @@ func TestOnlyDeletionsCountAgainstTheirLimit(t *testing.T) {
 	require.Equal(t, etcdpb.Failure_SUCCESS, reply.Failure)
 }
 
+// Goal: a load takes the largest value, but only once older releases have left the partition.
+func TestLoadedValuesFollowTheFeatureLevel(t *testing.T) {
+	b := newBench(t)
+	b.apply(&etcdpb.Command{Load: &etcdpb.Load{Id: 1, Step: etcdpb.Load_BEGIN}})
+	load := func(size int) etcdpb.Failure {
+		kv := &etcdpb.KeyValue{Key: fmt.Append(nil, size), Value: make([]byte, size), Version: 1, CreateRevision: 1, ModRevision: 1}
+		return b.apply(&etcdpb.Command{Load: &etcdpb.Load{Id: 1, Step: etcdpb.Load_ADD, Records: []*etcdpb.Record{{Kv: kv}}}}).Failure
+	}
+	require.Equal(t, etcdpb.Failure_SUCCESS, load(DefaultRequest))
+	require.Equal(t, etcdpb.Failure_MALFORMED, load(DefaultRequest+1))
+	b.upgrade()
+	require.Equal(t, etcdpb.Failure_SUCCESS, load(MaxRequest))
+}
+
 // ETCD-5: without any compaction by a client, and with the smallest budget, the records level off.
 func TestHistoryStaysBoundedWithoutCompaction(t *testing.T) {
 	b := newBench(t)

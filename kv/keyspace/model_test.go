@@ -61,6 +61,8 @@ type modelRun struct {
 	spaces []modelSpace
 	// batchSize is the mean number of commands in a batch.
 	batchSize int
+	// widths draws the transactions that get many operations.
+	widths *rand.Rand
 
 	upgraded, changesSettings bool
 }
@@ -84,7 +86,7 @@ func newOldModelRun(t *testing.T, seed uint64) *modelRun {
 	require.NoError(t, err)
 	r := &modelRun{
 		Rand: rand.New(rand.NewPCG(seed, 0)), t: t, engine: engine, batch: engine.NewBatch(),
-		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5),
+		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5), widths: rand.New(rand.NewPCG(seed, 1)),
 	}
 	for _, name := range []string{"a", "ab"} {
 		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.NewOld(r.now.Margin)}, []byte(name)})
@@ -159,7 +161,11 @@ func (r *modelRun) step() {
 	if k := r.spaces[r.IntN(4)/3]; r.changesSettings && r.IntN(30) == 0 {
 		r.apply(k, k.Settings())
 	} else if r.IntN(8) != 0 {
-		r.apply(k, k.Command())
+		c := k.Command()
+		if txn := c.Op.GetRequestTxn(); txn != nil && r.widths.IntN(100) == 0 {
+			etcdmodel.Generator{Rand: r.widths}.Widen(txn)
+		}
+		r.apply(k, c)
 	} else {
 		r.advance(time.Duration(r.Int64N(int64(time.Second))), 1<<r.IntN(6))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -45,6 +46,10 @@ type etcdClients struct {
 	inDoubt int
 	// watches has one watch over gRPC, and then one as JSON.
 	watches []*etcdWatch
+	// node has received the last call. sizes and sentLarge belong to enlarge.
+	node      *Node
+	sizes     *rand.Rand
+	sentLarge bool
 }
 
 // etcdWorld is a state of the keyspace, with the writes that may still be applied to it.
@@ -55,11 +60,12 @@ type etcdWorld struct {
 
 // newEtcdClients lets all nodes serve a keyspace, in a third of the runs.
 func newEtcdClients(r *Run) *Activity {
-	e := &etcdClients{run: r, random: r.Stream("etcd")}
+	e := &etcdClients{run: r, random: r.Stream("etcd"), sizes: r.Stream("etcd sizes")}
 	if e.random.IntN(3) != 0 {
 		return nil
 	}
 	r.Cluster.serveKeyspace(sequentialKeyspace)
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) { cfg.EtcdRequests = r.etcdLimits(n) })
 	return &Activity{Attack: e.attack, Finish: e.finish}
 }
 
@@ -125,6 +131,7 @@ func (e *etcdClients) draw() etcdRequest {
 			c.Grant.TTL = max(c.Grant.TTL, lastingTTL)
 		}
 		if !c.Drop && len(c.Renew) <= 1 {
+			e.enlarge(c.Op.GetRequestTxn())
 			return etcdRequest{command: c}
 		}
 	}
@@ -134,7 +141,9 @@ func (e *etcdClients) draw() etcdRequest {
 func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
 	ctx, cancel := context.WithTimeout(ctx, plan.Pick(e.random, e.run.Plan.Settings.OperationTimeout, 10*time.Second))
 	defer cancel()
-	c := plan.Pick(e.random, e.clients...)
+	at := e.random.IntN(len(e.clients))
+	e.node = e.run.Cluster.Nodes[at]
+	c := e.clients[at]
 	c.JSON = e.random.IntN(2) == 0
 	// Most failures to connect would otherwise leave a write in doubt.
 	if c.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("absent")}, &etcdpb.Empty{}) != nil {
@@ -149,6 +158,9 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 func (e *etcdClients) call(ctx context.Context, req etcdRequest) bool {
 	method, message, resp := req.call()
 	err := e.send(ctx, method, message, resp)
+	if txn, ok := message.(*etcdpb.TxnRequest); ok && e.checkLimits(txn, err) {
+		return false
+	}
 	failure, executed := etcdFailures[status.Convert(err).Message()]
 	switch {
 	case executed:
@@ -202,7 +214,10 @@ func distinctWorlds(worlds []etcdWorld) []etcdWorld {
 	}
 	seen := map[string]bool{}
 	return slices.DeleteFunc(worlds, func(w etcdWorld) bool {
-		key := fmt.Sprint(w.late, w.FirstWatchable(), w.Events(allEtcdChanges(0), 2, w.Revision()))
+		key := fmt.Sprint(w.FirstWatchable(), w.Events(allEtcdChanges(0), 2, w.Revision()))
+		for _, c := range w.late {
+			key += fmt.Sprintf(" %p ", c) // All worlds share the commands, which can be large.
+		}
 		for _, id := range slices.Sorted(slices.Values(w.Leases())) {
 			key += fmt.Sprint(id, w.Query(&etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: id}}).Leases[0].GrantedTTL)
 		}

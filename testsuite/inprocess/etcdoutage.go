@@ -43,6 +43,7 @@ func prepareEtcdOutage(ctx context.Context, r *Run, n *Node) *etcdOutage {
 		return nil
 	}
 	o := &etcdOutage{run: r, node: n, late: make(chan error, 1), port: dialEtcd(n.etcdAddress(), r.Operator.Dial)}
+	r.drawTransport(&o.port, n, "outage")
 	o.port.JSON = r.Stream("etcd outage").IntN(2) == 0
 	ctx, o.cancel = context.WithCancel(ctx)
 	context.AfterFunc(ctx, o.port.Close)

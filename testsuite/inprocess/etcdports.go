@@ -76,7 +76,9 @@ type etcdEndpoints []etcdtest.Client
 
 func (r *Run) dialKeyspace(name string) (all etcdEndpoints) {
 	for _, n := range r.Cluster.Nodes {
-		all = append(all, dialEtcd(n.keyspaceAddress(name), r.Operator.Dial))
+		c := dialEtcd(n.keyspaceAddress(name), r.Operator.Dial)
+		r.drawTransport(&c, n, name)
+		all = append(all, c)
 	}
 	return all
 }

@@ -52,9 +52,12 @@ func keyspaceEntries(r *run) {
 	r.addToKeyspace(nested(r.puts("a", 1)))
 	r.startCounting()
 	for range 1 + r.IntN(2) {
-		switch r.draw("transaction", "transaction", "entries", "reused lease", "expiring leases") {
+		switch r.draw("transaction", "flat transaction", "entries", "reused lease", "expiring leases") {
 		case "transaction":
 			r.addToKeyspace(nested(slices.Concat(r.keyspaceOps(), r.keyspaceOps(), r.keyspaceOps())))
+		case "flat transaction":
+			txn := &etcdpb.TxnRequest{Success: slices.Concat(r.keyspaceOps(), r.keyspaceOps(), r.keyspaceOps())}
+			r.addToKeyspace(&etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: txn}})
 		case "entries":
 			for _, op := range slices.Concat(r.keyspaceOps(), r.keyspaceOps()) {
 				r.addToKeyspace(&etcdpb.Command{Op: op})

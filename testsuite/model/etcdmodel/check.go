@@ -38,6 +38,14 @@ func checkForm(op *etcdpb.RequestOp, room int) (f etcdpb.Failure) {
 	return f
 }
 
+// Width returns the lowest limit on operations that allows a transaction, which may be nil.
+func Width(txn *etcdpb.TxnRequest) (width int) {
+	for _, op := range slices.Concat(txn.GetSuccess(), txn.GetFailure()) {
+		width = max(width, Width(op.RequestTxn))
+	}
+	return width + max(len(txn.GetCompare()), len(txn.GetSuccess()), len(txn.GetFailure()))
+}
+
 // leaves returns the operations without nested ones that an operation has in any branch.
 func leaves(op *etcdpb.RequestOp) (all []*etcdpb.RequestOp) {
 	if op.RequestTxn == nil {

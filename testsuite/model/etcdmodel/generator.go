@@ -186,6 +186,14 @@ func (g Generator) txn(depth int, writes bool) *etcdpb.TxnRequest {
 	return req
 }
 
+// Widen adds reads to a branch of a transaction, up to etcd's default limit or beyond it.
+func (g Generator) Widen(txn *etcdpb.TxnRequest) {
+	ops := pick(g, &txn.Success, &txn.Failure)
+	for width := pick(g, 128, 129, 160, 161); len(*ops) < width; {
+		*ops = append(*ops, &etcdpb.RequestOp{RequestRange: &etcdpb.RangeRequest{Key: g.key()}})
+	}
+}
+
 func (g Generator) op(depth int, writes bool) *etcdpb.RequestOp {
 	switch n := g.Rand.IntN(10); {
 	case g.oneIn(500):

@@ -51,7 +51,11 @@ func (t *txn) header() *etcdpb.ResponseHeader {
 
 // execute checks an operation completely, and only then runs it.
 func (m *Model) execute(op *etcdpb.RequestOp) (*etcdpb.ResponseOp, etcdpb.Failure) {
-	if f := cmp.Or(checkForm(op, 128), checkDuplicates(op), m.checkState(op)); f != etcdpb.Failure_SUCCESS {
+	room := 65536
+	if m.old {
+		room = 128
+	}
+	if f := cmp.Or(checkForm(op, room), checkDuplicates(op), m.checkState(op)); f != etcdpb.Failure_SUCCESS {
 		return nil, f
 	}
 	t := m.begin()

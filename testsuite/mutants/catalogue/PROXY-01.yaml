@@ -1,0 +1,12 @@
+id: PROXY-01
+title: the windows of a connection shrink with each plain response
+origin: own
+source: "package kv/grpcio/bridge, BRIDGE-2"
+directed:
+  package: ./kv/server
+  run: TestEtcdServesGRPCAndHTTPOnOneConnection
+edits:
+  - package: kv/grpcio/bridge
+    func: Conn.readFrame
+    old: 'c.refund()'
+    new: 'false'
