@@ -22,7 +22,8 @@ func (c *call) openFollower(ctx context.Context, check permissions) (context.Con
 	return ctx, &follower{watcher: w, check: check}
 }
 
-// watchAfter replaces all watches with new ones, which begin after a revision that has been reached.
+// watchAfter replaces all watches with new ones, which begin after a revision that has been
+// reached.
 func (f *follower) watchAfter(revision int64, watches ...*etcdpb.WatchCreateRequest) {
 	f.feed.locked(func() {
 		// The old watches end last, because the hub forgets its window when it has none.

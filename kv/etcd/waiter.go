@@ -19,8 +19,8 @@ const cleanUpGrace = time.Second
 // waiter is a call of Lock or Campaign.
 //
 // Calls with the same name and lease share a key, and a node may notice that its client has left
-// long after a retry has succeeded elsewhere. Every call therefore writes the key, and only the last
-// writer may succeed or delete it (GATE-9).
+// long after a retry has succeeded elsewhere. Every call therefore writes the key, and only the
+// last writer may succeed or delete it (GATE-9).
 type waiter struct {
 	*call
 	lockName, value []byte
@@ -39,8 +39,8 @@ type waiter struct {
 	promoted chan struct{}
 }
 
-// acquire writes the key, waits until it is the oldest, and returns a revision at which it was. size
-// is that of the request.
+// acquire writes the key, waits until it is the oldest, and returns a revision at which it was.
+// size is that of the request.
 func (w *waiter) acquire(ctx context.Context, size int) (revision int64, err error) {
 	check := w.allContenders(w.lockName, auth.Data)
 	if denied := w.from.Caller.Authorize(check); denied != nil {
@@ -176,8 +176,9 @@ func (w *waiter) takeOver(ctx context.Context) (int64, error) {
 	return resp.GetHeader().GetRevision(), err
 }
 
-// cleanUp deletes the key unless another call has written it since. The key would block the lock for
-// as long as its lease is renewed, so this outlasts outages, and needs no permission of the client.
+// cleanUp deletes the key unless another call has written it since. The key would block the lock
+// for as long as its lease is renewed, so this outlasts outages, and needs no permission of the
+// client.
 func (w *waiter) cleanUp() {
 	ctx, cancel := context.WithCancel(w.closed)
 	defer cancel()

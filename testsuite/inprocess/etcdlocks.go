@@ -28,8 +28,8 @@ const (
 	contendedRounds = 30
 )
 
-// etcdLocks lets clients contend for one name through Lock, through Campaign, and with keys of their
-// own. Their leases never expire, so no fault excuses a second holder or a lost key.
+// etcdLocks lets clients contend for one name through Lock, through Campaign, and with keys of
+// their own. Their leases never expire, so no fault excuses a second holder or a lost key.
 type etcdLocks struct {
 	run *Run
 	// holder is the lease of the client that believes that it has the lock, or 0.
