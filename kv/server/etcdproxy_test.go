@@ -140,8 +140,9 @@ type rawRequest struct {
 	conn net.Conn
 	// window is what the client may send at first, and credit what the node has added.
 	window, credit uint32
-	// ended is set at the end of the response.
-	ended bool
+	// received counts the bytes of the response, and ended is set at its end.
+	received int
+	ended    bool
 }
 
 func (c *cluster) rawRequest(path string) *rawRequest {
@@ -170,6 +171,7 @@ func (r *rawRequest) readFor(d time.Duration) {
 			r.t.Fatalf("unexpected %v", f)
 		case *http2.DataFrame:
 			require.False(r.t, f.Flags.Has(http2.FlagDataPadded))
+			r.received += len(f.Data())
 			r.ended = f.StreamEnded()
 		case *http2.WindowUpdateFrame:
 			if f.StreamID == 1 {
@@ -206,6 +208,7 @@ func TestPlainRequestsKeepExactFlowControl(t *testing.T) {
 		require.NoError(t, blocked.WriteData(1, false, []byte(`{}`)))
 		blocked.sendBlanks(blocked.window)
 		require.Zero(t, blocked.credit)
+		require.Equal(t, 1000, blocked.received, "the response fills its window exactly")
 	})
 }
 

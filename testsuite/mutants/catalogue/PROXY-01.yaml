@@ -4,7 +4,7 @@ origin: own
 source: "package kv/grpcio/bridge, BRIDGE-2"
 directed:
   package: ./kv/server
-  run: TestEtcdServesGRPCAndHTTPOnOneConnection
+  run: TestPlainRequestsKeepExactFlowControl
 edits:
   - package: kv/grpcio/bridge
     func: Conn.readFrame
