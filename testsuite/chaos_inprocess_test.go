@@ -63,6 +63,7 @@ var checks = []string{
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
+	"logins of tenants", "calls of tenants allowed", "calls of tenants denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }

@@ -155,6 +155,31 @@ func (t *tenants) finish(ctx context.Context) error {
 		}
 		visiting.Wait()
 	}
+	return t.replacePassword(ctx)
+}
+
+// replacePassword ends the newest login that is still valid, and presents its token again. Random
+// changes seldom hit just that password.
+func (t *tenants) replacePassword(ctx context.Context) error {
+	var last tenantCredential
+	t.locked(func() {
+		for _, c := range t.tokens {
+			if c.token != c.who.Secret && t.line.Newest().Allows(c.who, access.Need{}) {
+				last = c
+			}
+		}
+	})
+	other := tenantPasswords[(slices.Index(tenantPasswords, last.who.Secret)+1)%len(tenantPasswords)]
+	change := access.Change{Action: access.SetPassword, Role: last.who.Role, Names: []string{last.who.Name.Name}, Secret: other}
+	if last.token == "" || !t.admin.request(change) {
+		return nil
+	}
+	if err := t.settle(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	t.useKeys(ctx, t.changes, plan.Pick(t.changes, t.run.Cluster.Nodes...), last, etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS13))
 	return nil
 }
 
