@@ -62,6 +62,7 @@ var checks = []string{
 	"interrupted etcd writes with an unknown outcome", "restored keys of keyspaces compared with the model",
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
+	"keys of etcd snapshots checked", "etcd snapshots imported and exported",
 	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
 	"logins of tenants", "calls of tenants allowed", "calls of tenants denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked",
@@ -155,7 +156,7 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 		}
 	}
 	for _, m := range []etcdtest.Method{
-		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch,
+		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch, etcdtest.Snapshot,
 		etcdtest.Grant, etcdtest.Revoke, etcdtest.KeepAlive, etcdtest.TimeToLive, etcdtest.Leases, etcdtest.RangeStream,
 		etcdtest.MemberList, etcdtest.Status, etcdtest.Alarm, etcdtest.Defragment, etcdtest.AuthStatus, etcdtest.Authenticate,
 		etcdtest.Lock, etcdtest.Unlock, etcdtest.Campaign, etcdtest.Proclaim, etcdtest.Leader, etcdtest.Observe, etcdtest.Resign,

@@ -40,8 +40,9 @@ type etcdCrowd struct {
 	run       *Run
 	endpoints etcdEndpoints
 	// recorder receives all changes, and nothing is compacted before it has.
-	recorder *etcdWatch
-	watches  []*etcdWatch
+	recorder  *etcdWatch
+	watches   []*etcdWatch
+	snapshots snapshotJob
 	// done is closed when the clients have made their calls, which stop ends early.
 	done    chan struct{}
 	stopped context.Context
@@ -95,6 +96,7 @@ func newEtcdCrowd(r *Run) *Activity {
 		run: r, endpoints: r.dialKeyspace(crowdedKeyspace), recorder: &etcdWatch{req: allEtcdChanges(2)},
 		done: make(chan struct{}), writes: map[string]*crowdCall{},
 	}
+	c.snapshots = snapshotJob{crowd: c, random: r.Stream("etcd crowd/snapshots")}
 	c.stopped, c.stop = context.WithCancel(context.Background())
 	g := etcdmodel.Generator{Rand: r.Stream("etcd crowd/watches"), Model: etcdmodel.New(0)}
 	for range 3 {
@@ -131,6 +133,7 @@ func (c *etcdCrowd) work(ctx context.Context) {
 		member.draw = etcdmodel.Generator{Rand: c.run.Stream(fmt.Sprint("etcd crowd/client ", i)), Model: etcdmodel.New(0)}
 		calling.Go(func() { member.makeCalls(c.stopped) })
 	}
+	calling.Go(func() { c.snapshots.work(c.stopped) })
 	calling.Wait()
 	close(c.done)
 	watching.Wait()

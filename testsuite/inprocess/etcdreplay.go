@@ -29,6 +29,9 @@ func (c *etcdCrowd) finish(ctx context.Context) error {
 	// The calls must leave time for the rest, however slow the cluster is.
 	defer time.AfterFunc(c.run.RecoveryBound()/8, c.stop).Stop()
 	<-c.done
+	if err := c.snapshots.saveLast(ctx); err != nil {
+		return fmt.Errorf("saving a snapshot: %w", err)
+	}
 	left := &etcdpb.RangeResponse{}
 	for {
 		req := &etcdpb.RangeRequest{Key: []byte(shortLivedKeys), RangeEnd: []byte(endOf(shortLivedKeys)), CountOnly: true}
@@ -46,10 +49,11 @@ func (c *etcdCrowd) finish(ctx context.Context) error {
 		}
 	}
 	if m := c.replay(); m != nil {
+		c.snapshots.compare(m)
 		c.compare(m)
 		c.run.histories = append(c.run.histories, keyspaceHistory{crowdedKeyspace, []*etcdmodel.Model{m}, c.seenBefore})
 	}
-	return nil
+	return c.snapshots.moveBack(ctx)
 }
 
 // replay executes the writes in the order in which the recorder has seen them. It returns nil after

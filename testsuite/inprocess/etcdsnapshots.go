@@ -1,0 +1,164 @@
+package inprocess
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// snapshotJob saves snapshots of a crowd's keyspace, as a backup job for etcd does.
+type snapshotJob struct {
+	crowd  *etcdCrowd
+	random *rand.Rand
+	// saved has the records of each snapshot.
+	saved [][]*etcdpb.Record
+}
+
+// work saves a few snapshots during the faults, and one while the healed crowd is busiest.
+func (j *snapshotJob) work(ctx context.Context) {
+	r := j.crowd.run
+	for healed := false; !healed && sleep.For(ctx, plan.Between(j.random, time.Millisecond, time.Millisecond+r.Plan.HealAt/2)); {
+		healed = r.Now() >= r.Plan.HealAt
+		attempt, cancel := context.WithTimeout(ctx, plan.Pick(j.random, etcdPatience, etcdPatience, 20*calmLink.Delay))
+		_ = j.save(attempt) // Faults explain an error, and finish requires a success.
+		cancel()
+	}
+}
+
+func (j *snapshotJob) save(ctx context.Context) error {
+	c := j.crowd
+	port := plan.Pick(j.random, c.endpoints...)
+	port.JSON = j.random.IntN(3) == 0
+	least := c.seenBefore(time.Now())
+	file, err := port.SaveSnapshot(ctx)
+	c.run.noteEtcdCall(etcdtest.Snapshot, port.JSON, err == nil)
+	if err != nil {
+		return err
+	}
+	records, err := etcdtest.ReadSnapshot(file)
+	switch {
+	case err != nil:
+		c.violate("snapshot", "a node has sent a snapshot that cannot be read: %v", err)
+		return err
+	case records[0].Revision < least:
+		c.violate("snapshot", "a snapshot has revision %d, after a client had seen %d", records[0].Revision, least)
+	}
+	j.saved = append(j.saved, records)
+	return nil
+}
+
+// saveLast requires that the healed cluster serves a snapshot.
+func (j *snapshotJob) saveLast(ctx context.Context) error {
+	return persist(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, etcdPatience)
+		defer cancel()
+		return j.save(ctx)
+	})
+}
+
+// compare checks each snapshot against the model at its revision (GATE-7).
+func (j *snapshotJob) compare(m *etcdmodel.Model) {
+	c := j.crowd
+	for _, records := range j.saved {
+		revision := records[0].Revision
+		var keys, deleted, wantDeleted []*etcdpb.KeyValue
+		ttls := map[int64]int64{}
+		for _, r := range records[1:] {
+			switch {
+			case r.Lease != nil:
+				ttls[r.Lease.ID] = r.Lease.TTL
+			case r.Kv != nil:
+				keys = append(keys, r.Kv)
+			default:
+				deleted = append(deleted, r.Deleted)
+			}
+		}
+		slices.SortFunc(keys, func(a, b *etcdpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
+		if want := keysAt(m, revision); !equalMessages(keys, want) {
+			c.violate("snapshot", "the snapshot of revision %d has %v, and the model %v", revision, keys, want)
+		}
+		for _, e := range m.Events(allEtcdChanges(0), revision, revision) {
+			if e.Type == etcdpb.Event_DELETE {
+				wantDeleted = append(wantDeleted, e.Kv)
+			}
+		}
+		if c.compacted <= revision && !equalMessages(deleted, wantDeleted) {
+			c.violate("snapshot", "the snapshot of revision %d has the deletions %v, and the model %v", revision, deleted, wantDeleted)
+		}
+		for _, l := range c.leases {
+			if ttls[l.id] != l.ttl && slices.ContainsFunc(keys, func(kv *etcdpb.KeyValue) bool { return kv.Lease == l.id }) {
+				c.violate("snapshot", "lease %d has a TTL of %d s, and of %d s in the snapshot of revision %d", l.id, l.ttl, ttls[l.id], revision)
+			}
+		}
+		c.run.Count("keys of etcd snapshots checked", int64(len(keys)))
+	}
+}
+
+// importedKeyspace gets a snapshot of the crowd's keyspace.
+const importedKeyspace = "imported"
+
+// moveBack imports one of the snapshots, and requires that an export returns the same.
+func (j *snapshotJob) moveBack(ctx context.Context) error {
+	own, err := dialUnlimited(ctx, j.crowd.run.Operator, "")
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	want := plan.Pick(j.random, j.saved...)
+	for _, r := range want {
+		if r.Lease != nil {
+			r.Lease.TTL += lastingTTL
+		}
+	}
+	if err := j.load(ctx, own, want); err != nil {
+		return fmt.Errorf("importing a snapshot: %w", err)
+	}
+	var file bytes.Buffer
+	err = persist(ctx, func(ctx context.Context) error {
+		s, err := etcd.Export(ctx, own, importedKeyspace, snapfile.Scratch{}, nil)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		file.Reset()
+		return s.Send(ctx, &file)
+	})
+	if err != nil {
+		return fmt.Errorf("exporting a keyspace: %w", err)
+	}
+	if got, err := etcdtest.ReadSnapshot(file.Bytes()); !equalMessages(got, want) {
+		j.crowd.violate("snapshot", "the import of %v was exported as %v (%v)", want, got, err)
+	}
+	j.crowd.run.Count("etcd snapshots imported and exported", 1)
+	return nil
+}
+
+// load breaks off one load, and then completes another. A lost reply repeats its step.
+func (j *snapshotJob) load(ctx context.Context, own *client.Client, records []*etcdpb.Record) error {
+	cut := j.random.IntN(len(records))
+	for _, step := range []*etcdpb.Load{
+		{Id: 1, Step: etcdpb.Load_BEGIN}, {Id: 1, Records: records[:cut]},
+		{Id: 2, Step: etcdpb.Load_BEGIN}, {Id: 2, Records: records[:cut]}, {Id: 2, Records: records[cut:]},
+		{Id: 2, Step: etcdpb.Load_FINISH},
+	} {
+		err := persist(ctx, func(ctx context.Context) error {
+			return errorOf(etcd.Send(ctx, own, importedKeyspace, &etcdpb.Command{Load: step}))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
