@@ -2,7 +2,6 @@ package etcdclients
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,9 +12,7 @@ import (
 // ECLI-4.
 func TestEtcdctlWorks(t *testing.T) {
 	requireNightly(t)
-	binary := filepath.Join(t.TempDir(), "etcdctl")
-	built, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "go.etcd.io/etcd/etcdctl/v3").CombinedOutput()
-	require.NoError(t, err, "%s", built)
+	binary := buildTool(t, "etcdctl")
 	nodes := startCluster(t, 3, 2, "")
 	etcdctl := tool{t, []string{binary, "--endpoints", nodes.urls(), "--dial-timeout", "1m", "--command-timeout", "1m"}}
 	prints := func(expected, command string) {
@@ -60,7 +57,7 @@ func TestEtcdctlWorks(t *testing.T) {
 	require.Equal(t, 3, strings.Count(etcdctl.must("endpoint", "status", "-w", "json"), `"version":"3.7.`))
 	prints("", "alarm list")
 	etcdctl.must("defrag")
-	tool{t, []string{binary, "--endpoints", nodes.ports[0]}}.fails("holdfast backup", "snapshot", "save", filepath.Join(t.TempDir(), "snapshot"))
+	tool{t, []string{binary, "--endpoints", nodes.ports[0]}}.must("snapshot", "save", filepath.Join(t.TempDir(), "snapshot"))
 	etcdctl.fails("Unimplemented", "member", "remove", "1")
 	etcdctl.fails("Unimplemented", "user", "list")
 }

@@ -51,8 +51,8 @@ func TestKubernetesStorageTestsPass(t *testing.T) {
 	}
 }
 
-// startAPIServer returns kubectl for a kube-apiserver that is ready, and that compacts often.
-func startAPIServer(t *testing.T, nodes *cluster) tool {
+// startAPIServer returns kubectl for a kube-apiserver that is ready.
+func startAPIServer(t *testing.T, flags ...string) (tool, daemon) {
 	dir, address, token := t.TempDir(), testport.Address(t), rand.Text()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
@@ -62,19 +62,19 @@ func startAPIServer(t *testing.T, nodes *cluster) tool {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "tokens"), []byte(token+",admin,admin,system:masters\n"), 0o600))
 	host, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
-	startDaemon(t, dir, "kube-apiserver", "--etcd-servers", nodes.urls(), "--etcd-compaction-interval", "20s",
-		"--bind-address", host, "--advertise-address", host, "--secure-port", port, "--cert-dir", ".",
+	server := startDaemon(t, dir, append([]string{
+		"kube-apiserver", "--bind-address", host, "--advertise-address", host, "--secure-port", port, "--cert-dir", ".",
 		"--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
 		"--token-auth-file", "tokens", "--authorization-mode", "RBAC", "--service-account-issuer", "test",
 		"--service-account-key-file", "key", "--service-account-signing-key-file", "key",
-		"--event-ttl", "5s", "--lease-reuse-duration-seconds", "1")
+	}, flags...)...)
 	kubectl := tool{t, []string{
 		"kubectl", "--kubeconfig", os.DevNull, "--cache-dir", filepath.Join(dir, "cache"), "--server", "https://" + address,
 		"--certificate-authority", filepath.Join(dir, "apiserver.crt"), "--token", token,
 	}}
 	kubectl.await("readyz check passed", "get", "--raw", "/readyz?verbose")
 	kubectl.await("Active", "get", "namespace", "default")
-	return kubectl
+	return kubectl, server
 }
 
 // ECLI-7.
@@ -82,7 +82,8 @@ func TestKubeAPIServerSurvivesFaults(t *testing.T) {
 	requireNightly(t, "kube-apiserver", "kubectl")
 	const maps = "/api/v1/namespaces/default/configmaps"
 	nodes := startCluster(t, 3, 2, "")
-	kubectl := startAPIServer(t, nodes)
+	kubectl, _ := startAPIServer(t, "--etcd-servers", nodes.urls(), "--etcd-compaction-interval", "20s",
+		"--event-ttl", "5s", "--lease-reuse-duration-seconds", "1")
 	// An attempt with an unknown outcome may have created the object.
 	create := func(manifest string) {
 		eventually(t, manifest, func() error {

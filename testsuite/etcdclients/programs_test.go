@@ -27,6 +27,14 @@ func requireNightly(t *testing.T, programs ...string) {
 	}
 }
 
+// buildTool builds one of etcd's programs, and returns its path.
+func buildTool(t *testing.T, name string) string {
+	binary := filepath.Join(t.TempDir(), name)
+	built, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "go.etcd.io/etcd/"+name+"/v3").CombinedOutput()
+	require.NoError(t, err, "%s", built)
+	return binary
+}
+
 // daemon is a program that runs until the test ends.
 type daemon struct {
 	*process.Group

@@ -174,7 +174,9 @@ func (c *cluster) connect(cfg clientv3.Config) *clientv3.Client {
 }
 
 // startEtcd returns the address of a new etcd. It runs in this process, which saves linking it.
-func startEtcd(t *testing.T) string {
+func startEtcd(t *testing.T) string { return startEtcdWith(t, func(*embed.Config) {}) }
+
+func startEtcdWith(t *testing.T, change func(*embed.Config)) string {
 	clients := []url.URL{{Scheme: "http", Host: testport.Address(t)}}
 	peers := []url.URL{{Scheme: "http", Host: testport.Address(t)}}
 	cfg := embed.NewConfig()
@@ -182,6 +184,7 @@ func startEtcd(t *testing.T) string {
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = clients, clients
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = peers, peers
 	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
+	change(cfg)
 	etcd, err := embed.StartEtcd(cfg)
 	require.NoError(t, err)
 	t.Cleanup(etcd.Close)
