@@ -7,6 +7,6 @@ directed:
   run: TestSnapshotIsRetriedAfterTheCooldown
 edits:
   - package: kv/client
-    func: Client.Snapshot
+    func: Client.snapshot
     old: 'cooldown+rand.N(2*pause)'
     new: '0*cooldown+rand.N(2*pause)'

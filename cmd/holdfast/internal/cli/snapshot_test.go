@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// packedSnapshot is a snapshot of a real etcd, whose last revision has put z, deleted last, and put a.
+// packedSnapshot is of a real etcd, whose last revision has put z, deleted last, and put a.
 const packedSnapshot = "../../../../kv/etcd/snapfile/testdata/etcd-3.5.36.db.gz"
 
 func recordedSnapshot(t *testing.T) (packed, plain string) {
@@ -181,12 +181,13 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 	p.keyspace("copy").RequireRaised(spoiled)
 	require.Equal(t, spoiled, k.Summary().Revision)
 
-	p.interruptLoad(restore + " --keyspace k --replace")
-	require.True(t, k.Summary().Loading)
 	revision := other.Put("a", "new", 0)
-	p.output(restore + " --keyspace k --replace")
-	require.Equal(t, want, k.Contents())
-	k.RequireRaised(spoiled)
+	for range 2 {
+		p.output(restore + " --keyspace k --replace")
+		require.Equal(t, want, k.Contents())
+		k.RequireRaised(spoiled)
+		p.interruptLoad("import --keyspace k --replace " + file)
+	}
 	require.Equal(t, revision, other.Summary().Revision)
 	require.Equal(t, "new\n", p.output("get native"))
 }

@@ -47,8 +47,8 @@ func showBytes(live *style.Live) snapfile.Progress {
 	}
 }
 
-// openKeyspaceInput returns a snapshot as a file, and any other input as a reader. That is a regular
-// file if twice is set. A temporary copy is made where necessary, which the caller must close.
+// openKeyspaceInput returns a snapshot as a file, and any other input as a reader. That is a file
+// too if twice is set. A temporary copy is made where necessary, which the caller must close.
 func openKeyspaceInput(ctx context.Context, in io.Reader, twice bool, progress snapfile.Progress) (_ io.Reader, isSnapshot bool, _ error) {
 	ahead := readAhead(in)
 	regular := ahead != nil
