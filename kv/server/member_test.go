@@ -139,7 +139,10 @@ func (c *cluster) connected() bool {
 // under load.
 func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 	testsize.Require(t, testsize.Full)
-	t.Parallel()
+	inVirtualTime(t, testStoppingTheLeaderHandsOverFirst)
+}
+
+func testStoppingTheLeaderHandsOverFirst(t *testing.T) {
 	c := newCluster(t, 3)
 	leader, endpoints := c.startWithoutTimeouts(), slices.Collect(maps.Values(c.members))
 	var working sync.WaitGroup
