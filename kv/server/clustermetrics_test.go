@@ -94,10 +94,13 @@ func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 
 func testAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 	c, k := newCluster(t, 2), newKeyring(t)
+	ownCA := t.TempDir()
+	require.NoError(t, newForeignCA().WriteDir(ownCA))
 	c.tune = func(cfg *Config) {
 		cfg.Partitions, cfg.MetricsAddress, cfg.TLSDir = 2, "127.0.0.1:0", k.of(secure.Node, fmt.Sprint(cfg.Node))
 		cfg.TLSOptional = true
 		withKeyspaces(cfg)
+		cfg.Etcd[1].TLSDir = ownCA
 	}
 	c.start(1, true)
 	c.start(2, true)

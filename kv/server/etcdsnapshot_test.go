@@ -3,6 +3,8 @@ package server
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -97,7 +99,7 @@ func TestExportSurvivesTheLossOfItsSource(t *testing.T) {
 			etcdPut(t, c.etcdClient(1, "a", nil), putRequest(fmt.Sprint(i), strings.Repeat("v", 1<<20)))
 		}
 		time.Sleep(time.Minute) // The leaders settle.
-		native := c.client(client.Config{})
+		native := c.client(client.Config{Endpoints: slices.Collect(maps.Values(c.members))})
 		view := must(native.SnapshotPartition(t.Context(), []byte("a")))
 		defer view.Close()
 		require.Len(t, view.Parts(), 1)

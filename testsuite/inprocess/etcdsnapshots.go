@@ -149,8 +149,11 @@ func (j *snapshotJob) moveBack(ctx context.Context) error {
 func (j *snapshotJob) load(ctx context.Context, own *client.Client, records []*etcdpb.Record) error {
 	cut := j.random.IntN(len(records))
 	for _, step := range []*etcdpb.Load{
-		{Id: 1, Step: etcdpb.Load_BEGIN}, {Id: 1, Records: records[:cut]},
-		{Id: 2, Step: etcdpb.Load_BEGIN}, {Id: 2, Records: records[:cut]}, {Id: 2, Records: records[cut:]},
+		{Id: 1, Step: etcdpb.Load_BEGIN},
+		{Id: 1, Records: records[:cut]},
+		{Id: 2, Step: etcdpb.Load_BEGIN},
+		{Id: 2, Records: records[:cut]},
+		{Id: 2, Records: records[cut:]},
 		{Id: 2, Step: etcdpb.Load_FINISH},
 	} {
 		err := persist(ctx, func(ctx context.Context) error {

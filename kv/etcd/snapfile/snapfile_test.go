@@ -90,9 +90,12 @@ func TestFilesOfAllVersionsHaveWhatEtcdServed(t *testing.T) {
 		require.Len(t, key, 6)
 		revision := served.Header.Revision
 		want := []*etcdpb.Record{
-			{Revision: revision}, {Lease: &etcdpb.LeaseGrantRequest{ID: key["leased"].Kv.Lease, TTL: 3600}},
+			{Revision: revision},
+			{Lease: &etcdpb.LeaseGrantRequest{ID: key["leased"].Kv.Lease, TTL: 3600}},
 			key["changed"], key["large"], key["recreated"], key["leased"],
-			key["z"], {Deleted: &etcdpb.KeyValue{Key: []byte("last"), ModRevision: revision}}, key["a"],
+			key["z"],
+			{Deleted: &etcdpb.KeyValue{Key: []byte("last"), ModRevision: revision}},
+			key["a"],
 		}
 		require.True(t, IsSnapshot(recorded(t, version)))
 		f, err := openContent(t, recorded(t, version))

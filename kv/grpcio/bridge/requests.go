@@ -197,7 +197,9 @@ func (c *Conn) beginExchange(b *headerBlock) error {
 		class = OtherClass
 	}
 	fields := []hpack.HeaderField{
-		{Name: ":method", Value: "POST"}, {Name: ":path", Value: Methods + class}, {Name: ":authority", Value: serviceName},
+		{Name: ":method", Value: "POST"},
+		{Name: ":path", Value: Methods + class},
+		{Name: ":authority", Value: serviceName},
 		{Name: "content-type", Value: grpcContentType},
 	}
 	for _, field := range b.fields {

@@ -163,7 +163,7 @@ func TestHabitsFromEtcdAndRedisLeadToTheRightCommand(t *testing.T) {
 		"scan --prefix svc/*": `the prefix "svc/" selects`,
 		"shell":               `the prefix "user" selects`,
 		"incr a --keepttl":    "did you mean --keep-ttl?",
-		"backup restore -":    "etcdctl get",
+		"backup restore -":    "import --keyspace",
 	} {
 		_, _, talk := p.run(strings.Fields(line)...)
 		require.Contains(t, talk, want, line)
