@@ -68,8 +68,14 @@ func Dial(address string, open dial.Func) (Client, error) {
 	c := Client{address: address, conns: map[bool]*grpc.ClientConn{}, http: map[bool]*http.Client{}}
 	for _, http2 := range []bool{false, true} {
 		transport := &http.Transport{
-			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return open(ctx, address) },
-			Protocols:   &http.Protocols{},
+			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+				conn, err := open(ctx, address)
+				if err == nil && http2 {
+					conn = newQueuedConn(conn)
+				}
+				return conn, err
+			},
+			Protocols: &http.Protocols{},
 		}
 		if http2 { // A connection whose request is just being canceled would outlive Close.
 			transport.IdleConnTimeout = time.Second
