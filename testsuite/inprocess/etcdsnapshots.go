@@ -111,6 +111,9 @@ const importedKeyspace = "imported"
 
 // moveBack imports one of the snapshots, and requires that an export returns the same.
 func (j *snapshotJob) moveBack(ctx context.Context) error {
+	if !j.crowd.run.Plan.ReachesMaxLevel() {
+		return nil // At feature level 8, a load must drop deletions as older programs do.
+	}
 	own, err := dialUnlimited(ctx, j.crowd.run.Operator, "")
 	if err != nil {
 		return err
@@ -147,6 +150,13 @@ func (j *snapshotJob) moveBack(ctx context.Context) error {
 
 // load breaks off one load, and then completes another. A lost reply repeats its step.
 func (j *snapshotJob) load(ctx context.Context, own *client.Client, records []*etcdpb.Record) error {
+	send := func(c *etcdpb.Command) error {
+		return persist(ctx, func(ctx context.Context) error { return errorOf(etcd.Send(ctx, own, importedKeyspace, c)) })
+	}
+	// A quota is rejected until this partition has followed the cluster to feature level 9.
+	if err := send(&etcdpb.Command{Quota: new(int64)}); err != nil {
+		return err
+	}
 	cut := j.random.IntN(len(records))
 	for _, step := range []*etcdpb.Load{
 		{Id: 1, Step: etcdpb.Load_BEGIN},
@@ -156,10 +166,7 @@ func (j *snapshotJob) load(ctx context.Context, own *client.Client, records []*e
 		{Id: 2, Records: records[cut:]},
 		{Id: 2, Step: etcdpb.Load_FINISH},
 	} {
-		err := persist(ctx, func(ctx context.Context) error {
-			return errorOf(etcd.Send(ctx, own, importedKeyspace, &etcdpb.Command{Load: step}))
-		})
-		if err != nil {
+		if err := send(&etcdpb.Command{Load: step}); err != nil {
 			return err
 		}
 	}
