@@ -1,4 +1,4 @@
-id: PROXY-02
+id: REQUEST-02
 title: an early error resets a plain request that is still arriving
 origin: own
 source: "curl 7.88 discards such a response"

@@ -1,4 +1,4 @@
-id: PROXY-03
+id: REQUEST-03
 title: a compressed request is limited by its compressed size
 origin: own
 source: "package kv/grpcio/intake, INTAKE-4"

@@ -1,4 +1,4 @@
-id: PROXY-01
+id: REQUEST-01
 title: the windows of a connection shrink with each plain response
 origin: own
 source: "package kv/grpcio/bridge, BRIDGE-2"

@@ -1,4 +1,4 @@
-id: PROXY-04
+id: REQUEST-04
 title: a replica at level 8 applies a transaction that older releases reject
 origin: own
 source: "package kv/machine, MACH-13"
