@@ -7,7 +7,7 @@
 if [[ ${1-} != --step ]]; then
 	GOFLAGS="$(go env GOFLAGS) -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'"
 	GOFLAGS+=' -vet=off' # the step `vet` checks more than `go test` does
-	GOFLAGS+=' -timeout=45m' # a step in the background can wait long for the CPU
+	GOFLAGS+=' -timeout=30m' # a step in the background can wait long for the CPU
 	# The cache of test results does not know the sources of the programs that tests build.
 	if in_ci; then GOFLAGS+=' -count=1'; fi
 	export GOFLAGS

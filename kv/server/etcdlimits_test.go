@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
-	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
@@ -89,9 +88,6 @@ func TestLargestEtcdValueReachesEveryNode(t *testing.T) {
 		require.True(t, must(watch()).Created)
 
 		put := &etcdpb.PutRequest{Key: []byte("k"), Value: make([]byte, keyspace.MaxRequest-32), PrevKv: true}
-		if race.Enabled { // A smaller value takes the same paths, and saves the detector minutes.
-			put.Value = put.Value[:keyspace.PortableCommand]
-		}
 		must(rand.NewChaCha8([32]byte{}).Read(put.Value))
 		requireStatus(t, usual.Call(t.Context(), etcdtest.Put, put, &etcdpb.Empty{}), codes.InvalidArgument, "request is too large")
 		var previous []byte
