@@ -111,9 +111,6 @@ const importedKeyspace = "imported"
 
 // moveBack imports one of the snapshots, and requires that an export returns the same.
 func (j *snapshotJob) moveBack(ctx context.Context) error {
-	if !j.crowd.run.Plan.ReachesMaxLevel() {
-		return nil // At feature level 8, a load must drop deletions as older programs do.
-	}
 	own, err := dialUnlimited(ctx, j.crowd.run.Operator, "")
 	if err != nil {
 		return err
@@ -141,11 +138,21 @@ func (j *snapshotJob) moveBack(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("exporting a keyspace: %w", err)
 	}
-	if got, err := etcdtest.ReadSnapshot(file.Bytes()); !equalMessages(got, want) {
+	got, err := etcdtest.ReadSnapshot(file.Bytes())
+	atOlderLevel := !j.crowd.run.Plan.ReachesMaxLevel() && equalMessages(got, loadedAtLevel8(want))
+	if !equalMessages(got, want) && !atOlderLevel {
 		j.crowd.violate("snapshot", "the import of %v was exported as %v (%v)", want, got, err)
 	}
 	j.crowd.run.Count("etcd snapshots imported and exported", 1)
 	return nil
+}
+
+// loadedAtLevel8 returns what a load must keep at feature level 8, where it acts as in older
+// programs: it drops the deletions, and takes a revision of its own.
+func loadedAtLevel8(records []*etcdpb.Record) []*etcdpb.Record {
+	kept := slices.DeleteFunc(slices.Clone(records), func(r *etcdpb.Record) bool { return r.Deleted != nil })
+	kept[0] = &etcdpb.Record{Revision: max(kept[0].Revision, 2)}
+	return kept
 }
 
 // load breaks off one load, and then completes another. A lost reply repeats its step.
@@ -153,9 +160,11 @@ func (j *snapshotJob) load(ctx context.Context, own *client.Client, records []*e
 	send := func(c *etcdpb.Command) error {
 		return persist(ctx, func(ctx context.Context) error { return errorOf(etcd.Send(ctx, own, importedKeyspace, c)) })
 	}
-	// A quota is rejected until this partition has followed the cluster to feature level 9.
-	if err := send(&etcdpb.Command{Quota: new(int64)}); err != nil {
-		return err
+	if j.crowd.run.Plan.ReachesMaxLevel() {
+		// A quota is rejected until this partition has followed the cluster to feature level 9.
+		if err := send(&etcdpb.Command{Quota: new(int64)}); err != nil {
+			return err
+		}
 	}
 	cut := j.random.IntN(len(records))
 	for _, step := range []*etcdpb.Load{
