@@ -44,7 +44,7 @@ func connectEtcd(v *visitor) ([]action, error) {
 	return slices.Concat(
 		actionsOf(etcdOperations, e.single), actionsOf(etcdOperations, e.txn),
 		actionsOf(rangeForms, e.list), actionsOf(rangeForms, e.compare), actionsOf(rangeForms, e.deleteRange),
-		actionsOf(etcdLeaseCalls, e.useLease), actionsOf(etcdPlainCalls, e.plain),
+		actionsOf(etcdLeaseCalls, e.useLease), actionsOf(etcdPlainCalls, e.plain), actionsOf(etcdLockCalls, e.useLock),
 		v.watchActions("etcd's Watch", e.follow), []action{{do: e.logIn}},
 	), nil
 }
@@ -68,8 +68,8 @@ func (e *etcdVisitor) send(ctx context.Context, m etcdtest.Method, req proto.Mes
 	port.JSON = m.Path != "" && e.random.IntN(3) == 0
 	err := e.call(fmt.Sprintf("etcd's %s of {%v} (JSON: %t)", m.Name, req, port.JSON), func(*guardedCall) error {
 		err := port.Call(ctx, m, req, &etcdpb.Empty{})
-		if status.Code(err) == codes.OutOfRange { // The keyspace has seen the call.
-			return nil
+		if status.Code(err) == codes.OutOfRange || strings.HasPrefix(status.Convert(err).Message(), "election:") {
+			return nil // The keyspace has seen the call.
 		}
 		return err
 	}, needs...)
@@ -203,6 +203,29 @@ func (e *etcdVisitor) useLease(ctx context.Context, m etcdtest.Method) {
 		req = e.scatter(&etcdpb.RequestOp{RequestPut: put})
 	}
 	e.send(ctx, m, req, append(needs, mayWrite(key))...)
+}
+
+var etcdLockCalls = []etcdtest.Method{etcdtest.Lock, etcdtest.Unlock, etcdtest.Campaign, etcdtest.Proclaim, etcdtest.Resign, etcdtest.Leader}
+
+// useLock calls the service Lock or Election with a new name, so that it does not have to wait.
+func (e *etcdVisitor) useLock(ctx context.Context, m etcdtest.Method) {
+	required := access.ReadWrite
+	switch m {
+	case etcdtest.Unlock:
+		required = access.Write
+	case etcdtest.Leader:
+		required = access.Read
+	}
+	name := e.key(required)
+	// The requests of Lock and Campaign begin with the same field as this one.
+	var req proto.Message = &etcdpb.LeaderRequest{Name: keyInKeyspace(name)}
+	switch m {
+	case etcdtest.Unlock:
+		req = &etcdpb.UnlockRequest{Key: keyInKeyspace(name)}
+	case etcdtest.Proclaim, etcdtest.Resign:
+		req = &etcdpb.ResignRequest{Leader: &etcdpb.LeaderKey{Key: keyInKeyspace(name), Rev: 1}}
+	}
+	e.send(ctx, m, req, access.Need{Permission: required, Key: name})
 }
 
 // etcdPlainCall is a call that names no key.
