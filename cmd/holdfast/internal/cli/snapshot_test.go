@@ -5,8 +5,10 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
@@ -190,4 +193,79 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 	}
 	require.Equal(t, revision, other.Summary().Revision)
 	require.Equal(t, "new\n", p.output("get native"))
+}
+
+// runInterrupted runs a command, and interrupts it in place of its nth request, if it gets that far.
+func (p *program) runInterrupted(line string, n int) (succeeded bool, out string) {
+	var requests atomic.Int64
+	p.fault = func(_ map[string]string, interrupt func()) testnode.Interceptor {
+		return func(*kvpb.Request) *kvpb.Response {
+			if requests.Add(1) != int64(n) {
+				return nil
+			}
+			interrupt()
+			return testnode.Reject("the test has interrupted the command")
+		}
+	}
+	code, out, _ := p.run(strings.Fields(line)...)
+	p.fault = nil
+	return code == exit.OK, out
+}
+
+// Goal: wherever a restore or an export of a keyspace is interrupted, no client sees a part of it,
+// no other keyspace changes, and it can be repeated. Method: random writes, backups and copies.
+func TestRandomRestoresOfOneKeyspace(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	p := newProgram(t)
+	p.ProxyStatus = true
+	random := rand.New(rand.NewPCG(1, 0))
+	names := []string{"k", "k-a", "k2"}
+	contents := func() map[string]map[string]string {
+		all := map[string]map[string]string{}
+		for _, name := range names {
+			if !p.keyspace(name).Summary().Loading {
+				all[name] = p.keyspace(name).Contents()
+			}
+		}
+		return all
+	}
+	write := func() {
+		for _, name := range names {
+			lease := 1 + random.Int64N(1<<60)
+			p.keyspace(name).Grant(lease, 36000)
+			p.keyspace(name).Put(fmt.Sprint(random.IntN(8)), strings.Repeat("v", 1<<random.IntN(21)), lease*random.Int64N(2))
+		}
+	}
+	backups := t.TempDir()
+	unfinished := 0
+	for range 30 {
+		from := names[random.IntN(len(names))]
+		to := names[random.IntN(len(names))]
+		write()
+		saved := p.keyspace(from).Contents()
+		line := fmt.Sprintf("backup restore %s --keyspace %s --as %s --replace", backups, from, to)
+		if random.IntN(3) > 0 {
+			p.output("backup create " + backups)
+		} else {
+			line = "import - --replace --keyspace " + to
+			p.input = p.output("export --keyspace " + from)
+			succeeded, out := p.runInterrupted("export --keyspace "+from, 1+random.IntN(8))
+			require.True(t, succeeded && out == p.input || !succeeded && out == "")
+		}
+		write()
+		want := contents()
+		revision := p.keyspace(to).Summary().Revision
+		if succeeded, _ := p.runInterrupted(line, 1+random.IntN(8)); !succeeded {
+			if p.keyspace(to).Summary().Loading {
+				delete(want, to)
+				unfinished++
+			}
+			require.Equal(t, want, contents(), line)
+			p.output(line)
+		}
+		want[to] = saved
+		require.Equal(t, want, contents(), line)
+		require.Greater(t, p.keyspace(to).Summary().Compacted, revision, line)
+	}
+	require.Positive(t, unfinished)
 }

@@ -13,6 +13,9 @@ import (
 
 // Node is an unsharded cluster of one node.
 type Node struct {
+	// ProxyStatus is described at Proxy.
+	ProxyStatus bool
+
 	Address string
 	// Client is connected directly to the node, so proxies do not affect it.
 	Client *client.Client

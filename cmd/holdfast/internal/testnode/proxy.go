@@ -56,14 +56,33 @@ func LoseWrites(cancel func()) Interceptor {
 	})
 }
 
-// Proxy starts a proxy for the node's KV service, and returns its address.
+// Proxy starts a proxy for the node's KV service, and returns its address. Calls for the status and
+// the users pass through if ProxyStatus is set.
 func (n *Node) Proxy(intercept Interceptor) string {
 	conn, err := grpc.NewClient(n.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() { _ = conn.Close() })
 	return grpctest.Start(n.t, func(s *grpc.Server) {
 		kvpb.RegisterKVServer(s, &proxy{node: kvpb.NewKVClient(conn), intercept: intercept})
+		if n.ProxyStatus {
+			kvpb.RegisterClusterServer(s, &statusProxy{node: kvpb.NewClusterClient(conn)})
+		}
 	}, grpc.WaitForHandlers(true))
+}
+
+type statusProxy struct {
+	kvpb.UnimplementedClusterServer
+	node kvpb.ClusterClient
+}
+
+// Status implements kvpb.ClusterServer.
+func (p *statusProxy) Status(ctx context.Context, req *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
+	return p.node.Status(ctx, req)
+}
+
+// Access implements kvpb.ClusterServer.
+func (p *statusProxy) Access(ctx context.Context, req *kvpb.AccessRequest) (*kvpb.AccessResponse, error) {
+	return p.node.Access(ctx, req)
 }
 
 type proxy struct {
