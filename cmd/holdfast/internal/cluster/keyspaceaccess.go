@@ -77,9 +77,8 @@ func (s accessCommands) openKeyspace(ctx context.Context, name string) (*Keyspac
 		return nil, err
 	}
 	a := &KeyspaceAccess{commands: s, name: name}
-	var level uint32
-	for _, r := range nodestatus.QueryAll(ctx, s.Endpoints) {
-		level = max(level, r.Status.GetLevel())
+	reports := nodestatus.QueryAll(ctx, s.Endpoints)
+	for _, r := range reports {
 		for _, port := range r.Status.GetEtcdPorts() {
 			if port.Keyspace == name {
 				a.served = true
@@ -87,7 +86,7 @@ func (s accessCommands) openKeyspace(ctx context.Context, name string) (*Keyspac
 			}
 		}
 	}
-	if level != 0 && level < feature.LevelQuotas {
+	if level := nodestatus.Level(reports); level != 0 && level < feature.LevelQuotas {
 		return nil, exit.With(exit.Denied, fmt.Errorf("cannot %s: that needs feature level %d (nothing was changed)", what, feature.LevelQuotas),
 			"upgrade all nodes, and run `holdfast cluster upgrade`")
 	}

@@ -54,15 +54,13 @@ type keyspaceSurvey struct {
 
 // surveyKeyspaces evaluates the reports from nodestatus.WithKeyspaces.
 func surveyKeyspaces(reports []nodestatus.Report, partitions int) (s keyspaceSurvey) {
-	var level uint32
 	for _, r := range reports {
-		level = max(level, r.Status.GetLevel())
 		if nodestatus.ReportsKeyspaces(r.Status) && r.Status.Refused == "" {
 			s.nodes = append(s.nodes, r.Status)
 		}
 	}
 	lists := usage.NewestKeyspaces(s.nodes)
-	if level >= feature.LevelKeyspaces {
+	if nodestatus.Level(reports) >= feature.LevelKeyspaces {
 		s.missing = max(partitions-len(lists), 0)
 	}
 	for partition, list := range lists {

@@ -77,11 +77,7 @@ func checkValueSize(ctx context.Context, conn *connect.Options, size int) error 
 	if err != nil {
 		return err
 	}
-	var level uint32
-	for _, r := range nodestatus.Query(ctx, conn.Endpoints) {
-		level = max(level, r.Status.GetLevel())
-	}
-	return keyspaces.CheckValueSize(size, level)
+	return keyspaces.CheckValueSize(size, nodestatus.Level(nodestatus.Query(ctx, conn.Endpoints)))
 }
 
 // rejection explains why the input could not be read, before anything was written.

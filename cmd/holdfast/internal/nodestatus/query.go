@@ -115,3 +115,11 @@ func query[A any](ctx context.Context, address string, call func(context.Context
 	}
 	return response, nil
 }
+
+// Level returns the highest feature level that a node has reported, or 0.
+func Level(reports []Report) (level uint32) {
+	for _, r := range reports {
+		level = max(level, r.Status.GetLevel())
+	}
+	return level
+}
