@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/build"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcd"
@@ -85,11 +86,11 @@ func (s *services) startEtcd(ctx context.Context, c *Cluster, o *options) error 
 	if c.certs != nil && len(c.etcd) > 0 {
 		s.etcd = c.servers[1].EtcdAddr(c.etcd[0].Name)
 	}
-	keyspaces, err := o.keyspaces()
-	if len(keyspaces) == 0 || c.certs != nil || err != nil {
+	served, err := o.keyspaces()
+	if len(served) == 0 || c.certs != nil || err != nil {
 		return err
 	}
-	l, err := loopback.Listen(keyspaces[0].Address, defaultEtcd)
+	l, err := loopback.Listen(served[0].Address, defaultEtcd)
 	if err != nil {
 		return err
 	}
@@ -97,8 +98,8 @@ func (s *services) startEtcd(ctx context.Context, c *Cluster, o *options) error 
 	own := service.New(service.Config{Client: client.Config{Endpoints: c.Endpoints()}})
 	// It stops with its service.
 	etcd.Start(etcd.Config{
-		Keyspaces: []etcd.Keyspace{{Name: keyspaces[0].Name, Listener: l, URL: "http://" + s.etcd}},
-		Service:   own, Node: 1, Cluster: clusterName, Logger: c.log,
+		Keyspaces: []etcd.Keyspace{{Name: served[0].Name, Listener: l, URL: "http://" + s.etcd}},
+		Service:   own, Node: 1, Cluster: clusterName, Scratch: keyspaces.Scratch(), Logger: c.log,
 	})
 	s.running.Go(func() {
 		<-ctx.Done()

@@ -85,14 +85,14 @@ func (s *commands) snapshotOfCluster(ctx context.Context, conn *connect.Options,
 	if err := keyspaces.CheckExists(ctx, conn, name); err != nil {
 		return nil, err
 	}
-	// The keys matter more than the warning, so the export goes on without the list.
+	// The keys matter more than the warning, so the export continues without the list.
 	list, err := cluster.ReadUsers(ctx, s.streams, *conn)
 	if err != nil {
 		s.streams.Talk("warning: if keyspace %s has users, the snapshot lacks them: %v", name, err)
 	}
 	s.warnOfRules(list, name)
 	err = conn.WithClient(func(cl *client.Client) (err error) {
-		file, err = etcd.Export(ctx, cl, name, scratch(), progress)
+		file, err = etcd.Export(ctx, cl, name, keyspaces.Scratch(), progress)
 		return err
 	})
 	return file, err
@@ -106,7 +106,7 @@ func (s *commands) snapshotOfBackup(ctx context.Context, x *keyspaceExport, prog
 	defer from.Close()
 	s.streams.Talk("reading the backup of %s", from.Header().Time.Format(time.RFC3339))
 	s.warnOfRules(from.Header().Users.List(), x.name)
-	return snapfile.Build(ctx, scratch(), func(add func(*etcdpb.Record) error) error { return from.Records(ctx, add) }, progress)
+	return snapfile.Build(ctx, keyspaces.Scratch(), func(add func(*etcdpb.Record) error) error { return from.Records(ctx, add) }, progress)
 }
 
 func explainExport(ctx context.Context, conn *connect.Options, err error, what string) error {

@@ -5,31 +5,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
-	"github.com/holdfastdb/holdfast/kv/osio"
-	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
 const scratchHint = "set TMPDIR to a directory with more room"
-
-// scratch returns the place for temporary files. A node may use the same disk, so they leave the
-// default reserve free.
-func scratch() snapfile.Scratch {
-	s := snapfile.Scratch{Dir: os.TempDir()}
-	if _, size, err := storage.DiskSpace(osio.RealFS(), s.Dir); err == nil && size > 0 {
-		s.Reserve = storage.DefaultReserve(size)
-		s.Free = func() (uint64, error) {
-			free, _, err := storage.DiskSpace(osio.RealFS(), s.Dir)
-			return free, err
-		}
-	}
-	return s
-}
 
 // showBytes returns a function that shows the steps of a command once it has run for a second.
 func showBytes(live *style.Live) snapfile.Progress {
@@ -73,7 +57,7 @@ func openKeyspaceInput(ctx context.Context, in io.Reader, twice bool, progress s
 	case !twice:
 		return unpacked, false, nil
 	}
-	copied, err := scratch().Copy(unpacked, progress)
+	copied, err := keyspaces.Scratch().Copy(unpacked, progress)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the compressed file is truncated")
 	}
