@@ -18,7 +18,7 @@ import (
 type Realm struct {
 	guard    *Guard
 	keyspace string
-	// role is that of the keyspace's own users, and roles are those whose secrets the port accepts.
+	// role is the role of the keyspace's own users. The port accepts the secrets of all of roles.
 	role  string
 	roles []string
 	// ownCA is set if the port does not use the certificates of the cluster.

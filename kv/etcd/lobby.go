@@ -27,7 +27,7 @@ const (
 type lobby struct {
 	// memory counts all these calls. conns counts those over HTTP, which occupy a connection each.
 	memory, conns service.Budget
-	requests      chan struct{}
+	requests      semaphore
 
 	mu sync.Mutex
 	// queues has the waiters for each name, the oldest key first. Finding a waiter's predecessor
@@ -38,7 +38,7 @@ type lobby struct {
 func (l *lobby) init(memory, conns *service.Pool) {
 	l.memory.Join(memory)
 	l.conns.Join(conns)
-	l.requests = make(chan struct{}, lobbyRequests)
+	l.requests = make(semaphore, lobbyRequests)
 	l.queues = map[string][]*waiter{}
 }
 
@@ -61,13 +61,11 @@ func (l *lobby) admit(ctx context.Context, size int) (release func(), err error)
 // throttled makes a request when few others are in progress. Thousands of calls may arrive, wake up
 // or be canceled at once.
 func (l *lobby) throttled(ctx context.Context, request func() (reply, error)) (reply, error) {
-	select {
-	case l.requests <- struct{}{}:
-		defer func() { <-l.requests }()
-		return request()
-	case <-ctx.Done():
+	if !l.requests.acquire(ctx) {
 		return reply{}, streamError(ctx, ctx.Err())
 	}
+	defer l.requests.release()
+	return request()
 }
 
 // join adds a waiter to its queue.

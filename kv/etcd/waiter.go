@@ -40,7 +40,7 @@ type waiter struct {
 }
 
 // acquire writes the key, waits until it is the oldest, and returns a revision at which it was.
-// size is that of the request.
+// size is the size of the request.
 func (w *waiter) acquire(ctx context.Context, size int) (revision int64, err error) {
 	check := w.allContenders(w.lockName, auth.Data)
 	if denied := w.from.Caller.Authorize(check); denied != nil {

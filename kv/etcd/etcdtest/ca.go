@@ -21,7 +21,7 @@ import (
 
 // CA issues certificates as kubeadm does. They all share its key, since RSA keys are slow to make.
 type CA struct {
-	// Lifetime is that of the certificates that are issued next.
+	// Lifetime applies to the certificates that are issued next.
 	Lifetime time.Duration
 
 	key  crypto.Signer

@@ -110,7 +110,7 @@ func requestOf(ctx context.Context, body io.ReadCloser) (r *http.Request, err er
 type responseWriter struct {
 	stream grpc.ServerStream
 	header http.Header
-	// body is that of the request, and readTimer ends it.
+	// body is the request body, and readTimer ends it.
 	body                             io.Reader
 	readTimer                        *time.Timer
 	responded, omitsBody, fullDuplex bool
