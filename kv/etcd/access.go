@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -53,7 +54,9 @@ func (sp *space) trusts(client grpcio.PortClient) bool {
 // identify returns the client of a call.
 func (sp *space) identify(ctx context.Context, client grpcio.PortClient, m *method) (service.Caller, error) {
 	credentials := client.Credentials
-	byCertificate := sp.realm.CertificateSuffices()
+	// A client that lacks a required certificate is refused for that, before it can try a password.
+	lacksCertificate := sp.listeners[client.Listener].RequireCertificate && credentials.Certificate.Problem != ""
+	byCertificate := lacksCertificate || sp.realm.CertificateSuffices()
 	switch {
 	case sp.trusts(client):
 		return service.Trusted(), nil
@@ -122,7 +125,7 @@ func (c *call) authStatus(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.AuthSta
 
 // granted returns the name under which grants refer to a key (GATE-1).
 func (sp *space) granted(key []byte) []byte {
-	return slices.Concat([]byte("etcd/"), sp.name, []byte("/"), key)
+	return append([]byte(users.KeysOf(string(sp.name))), key...)
 }
 
 // checkKeys checks the permissions for the keys that a request selects.

@@ -43,6 +43,9 @@ type Keyspace struct {
 	// Secure is from secure.LoadForeign, or nil if the keyspace uses Config.Secure. It is the same
 	// for all addresses of a keyspace.
 	Secure *dial.Secure
+	// RequireCertificate refuses a client without a valid certificate, even if it has a password or
+	// a token.
+	RequireCertificate bool
 	// Mistake, if set, is the reason with which all clients of the address are refused.
 	Mistake string
 	// Verified is set for a new address. The server compares it with the rest of the cluster, and

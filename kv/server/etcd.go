@@ -28,6 +28,8 @@ type Keyspace struct {
 	// TLSDir has the certificate of the port and the CAs of its clients, which can use nothing but
 	// this keyspace. "" means that the port uses Config.TLSDir.
 	TLSDir string
+	// RequireCertificate is described in etcd.Keyspace. It needs TLSDir.
+	RequireCertificate bool
 	// Confirmed serves the keyspace even if the address has served another one, or if other nodes
 	// serve another one at its port number.
 	Confirmed bool
@@ -53,7 +55,8 @@ func (s *Server) listenForEtcd() error {
 			return err
 		}
 		s.keyspaces = append(s.keyspaces, etcd.Keyspace{
-			Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k, l)), Secure: s.etcdSecure[k.Name], Guessed: k.Guessed,
+			Name: k.Name, Listener: l, URL: cmp.Or(k.URL, s.urlOf(k, l)), Guessed: k.Guessed,
+			Secure: s.etcdSecure[k.Name], RequireCertificate: k.RequireCertificate,
 		})
 	}
 	return nil

@@ -19,6 +19,9 @@ func (s *Server) loadEtcdCredentials() error {
 		if seen && dir != k.TLSDir {
 			return fmt.Errorf("all addresses of keyspace %q need the same TLS directory", k.Name)
 		}
+		if k.RequireCertificate && k.TLSDir == "" {
+			return fmt.Errorf("keyspace %q needs a TLS directory to require client certificates", k.Name)
+		}
 		dirs[k.Name] = k.TLSDir
 		if seen || k.TLSDir == "" {
 			continue

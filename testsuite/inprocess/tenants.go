@@ -43,7 +43,7 @@ func (n *Node) tenantAddress(name string) string {
 // Tenants have all that could confuse a node: the same CA, the same names and password hashes in
 // each keyspace, and the name of a user of the cluster.
 var (
-	tenantPorts     = []access.Port{{Keyspace: tenantKeyspace, OwnCA: true}, {Keyspace: twinKeyspace, OwnCA: true}, {Keyspace: visitedKeyspace}}
+	tenantPorts     = []access.Port{{Keyspace: tenantKeyspace, OwnCA: true}, {Keyspace: twinKeyspace, OwnCA: true, RequiresCertificate: true}, {Keyspace: visitedKeyspace}}
 	tenantNames     = []string{"ann", "root"}
 	tenantPrefixes  = []string{"", "/a/", "/a/x/", "/b/"}
 	tenantPasswords = []string{"third", "fourth"}
@@ -82,7 +82,7 @@ func newTenants(p *permissions) *tenants {
 	}
 	p.run.Cluster.Configure = append(p.run.Cluster.Configure, func(n *Node, cfg *server.Config) {
 		for _, name := range []string{tenantKeyspace, twinKeyspace} {
-			cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: name, Address: n.tenantAddress(name), TLSDir: dir})
+			cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: name, Address: n.tenantAddress(name), TLSDir: dir, RequireCertificate: name == twinKeyspace})
 		}
 	})
 	return t
@@ -164,7 +164,7 @@ func (t *tenants) replacePassword(ctx context.Context) error {
 	var last tenantCredential
 	t.locked(func() {
 		for _, c := range t.tokens {
-			if c.token != c.who.Secret && t.line.Newest().Allows(c.who, access.Need{}) {
+			if c.token != c.who.Secret && t.line.Newest().Allows(c.who, access.Need{}) && t.line.Newest().Allows(c.who, access.Need{Permission: access.LogIn}) {
 				last = c
 			}
 		}
@@ -179,7 +179,7 @@ func (t *tenants) replacePassword(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	t.useKeys(ctx, t.changes, plan.Pick(t.changes, t.run.Cluster.Nodes...), last, etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS13))
+	t.useKeys(ctx, t.changes, plan.Pick(t.changes, t.run.Cluster.Nodes...), last, t.dialer(last.who, tls.VersionTLS13))
 	return nil
 }
 
@@ -203,21 +203,31 @@ func (t *tenants) visit(ctx context.Context, s *rand.Rand) {
 			c = plan.Pick(s, t.tokens[max(0, len(t.tokens)-6):]...)
 		}
 	})
-	var certificates []tls.Certificate
-	if c.token == "" {
-		claimed := secure.Identity{Cluster: ClusterName, Role: secure.Operator, Name: "o"}
-		certificates = append(certificates, t.ca.Client(c.who.Name.Name, claimed.URI()))
-	}
 	for _, port := range tenantPorts {
 		if c.who.OfKeyspace() || port.OwnCA {
 			c.who.At = port
-			t.useKeys(ctx, s, n, c, etcdtest.WithTLS(t.run.Operator.Net.Dial, plan.Pick[uint16](s, tls.VersionTLS12, tls.VersionTLS13), certificates...))
+			c.who.WithCertificate = port.OwnCA && s.IntN(2) == 0
+			t.useKeys(ctx, s, n, c, t.dialer(c.who, plan.Pick[uint16](s, tls.VersionTLS12, tls.VersionTLS13)))
 		}
 	}
 	if c.who.OfKeyspace() {
 		c.who.At = access.Port{}
-		t.askForTable(ctx, n, c, etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS13, certificates...))
+		t.askForTable(ctx, n, c, t.dialer(c.who, tls.VersionTLS13))
 	}
+}
+
+// dialer connects with the certificate of a client, if it has one. The certificate claims to be an
+// operator's. Beside a secret it names root, whose permissions the client must not get.
+func (t *tenants) dialer(who access.Principal, version uint16) dial.Func {
+	claimed := secure.Identity{Cluster: ClusterName, Role: secure.Operator, Name: "o"}.URI()
+	var certificates []tls.Certificate
+	switch {
+	case who.Secret == "":
+		certificates = append(certificates, t.ca.Client(who.Name.Name, claimed))
+	case who.WithCertificate:
+		certificates = append(certificates, t.ca.Client("root", claimed))
+	}
+	return etcdtest.WithTLS(t.run.Operator.Net.Dial, version, certificates...)
 }
 
 // check makes a call, and compares its outcome with the model.
@@ -245,7 +255,8 @@ func (t *tenants) logIn(ctx context.Context, s *rand.Rand, n *Node, who access.P
 	if who.At.OwnCA && s.IntN(3) == 0 {
 		who.Secret = plan.Pick(s, tenantPasswords...)
 	}
-	port := dialEtcd(n.tenantAddress(who.At.Keyspace), etcdtest.WithTLS(t.run.Operator.Net.Dial, tls.VersionTLS12))
+	who.WithCertificate = who.At.OwnCA && s.IntN(3) > 0
+	port := dialEtcd(n.tenantAddress(who.At.Keyspace), t.dialer(who, tls.VersionTLS12))
 	defer port.Close()
 	req := &etcdpb.AuthenticateRequest{Name: who.Name.Name, Password: who.Secret}
 	resp := &etcdpb.AuthenticateResponse{}

@@ -9,7 +9,7 @@ const Keyspace = "keyspace"
 // clients of the keyspace do.
 func UserOf(keyspace string) string { return "etcd/" + keyspace }
 
-// OfKeyspace reports whether a name is that of a keyspace's user.
+// OfKeyspace reports whether a name belongs to a keyspace's user.
 func (n Name) OfKeyspace() bool { return strings.HasPrefix(n.Role, UserOf("")) }
 
 // Port is the port of a keyspace. The zero Port stands for all other ports.
@@ -18,6 +18,8 @@ type Port struct {
 	// OwnCA is set if the port trusts the CA that all users of keyspaces have their certificates
 	// from, and not the cluster's.
 	OwnCA bool
+	// RequiresCertificate is set if a secret is only accepted together with a certificate of that CA.
+	RequiresCertificate bool
 }
 
 // allowsAtPort is Allows for the user of a keyspace, and for anybody at a port with its own CA.
@@ -25,7 +27,10 @@ func (l List) allowsAtPort(who Principal, n Need) bool {
 	_, requiresUsers := l.Entries[Name{Keyspace, who.At.Keyspace}]
 	certified := who.OfKeyspace() && who.Secret == "" && who.At.OwnCA
 	if who.At.OwnCA && !requiresUsers {
-		return certified
+		return (certified || who.WithCertificate) && n.Permission != LogIn
+	}
+	if who.At.RequiresCertificate && !certified && !who.WithCertificate {
+		return false
 	}
 	// A certificate has only a common name, but a secret belongs to one keyspace.
 	local := Name{UserOf(who.At.Keyspace), who.Name.Name}

@@ -62,6 +62,8 @@ type Principal struct {
 	Secret string
 	// At is the port that it calls. That only matters for users of keyspaces, and with Port.OwnCA.
 	At Port
+	// WithCertificate is set if it adds a certificate of that port's own CA to its secret.
+	WithCertificate bool
 }
 
 // Entry is what a list says about one name.

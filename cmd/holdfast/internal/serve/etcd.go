@@ -27,8 +27,8 @@ const (
 
 // etcdOptions are the settings of etcd's API.
 type etcdOptions struct {
-	listen, advertise, confirm, tlsDirs []string
-	progress                            time.Duration
+	listen, advertise, confirm, tlsDirs, certAuth []string
+	progress                                      time.Duration
 }
 
 func (o *etcdOptions) addTo(f *pflag.FlagSet) {
@@ -36,6 +36,8 @@ func (o *etcdOptions) addTo(f *pflag.FlagSet) {
 		"serve keyspaces to etcd clients (comma-separated NAME=HOST:PORT); an address that other machines can reach requires --tls-dir, --etcd-tls-dir or --insecure")
 	config.ListVar(f, &o.tlsDirs, "etcd-tls-dir", nil,
 		"give keyspaces their own certificates (comma-separated NAME=DIR); DIR has ca.crt, and tls.crt and tls.key or server.crt and server.key")
+	config.ListVar(f, &o.certAuth, "etcd-client-cert-auth", nil,
+		"keyspaces with --etcd-tls-dir whose clients need a certificate even if they log in with a password (comma-separated)")
 	config.ListVar(f, &o.advertise, "etcd-advertise", nil, "URLs that etcd clients find in the member list, if they differ from --etcd-listen (comma-separated NAME=URL)")
 	config.ListVar(f, &o.confirm, "etcd-confirm", nil,
 		"serve these keyspaces although their ports have served other ones, on this node or another (comma-separated NAME=PORT)")
@@ -59,6 +61,7 @@ func (o *etcdOptions) keyspaces(closed, insecure bool, next string) (all []serve
 			return nil, err
 		}
 		k.TLSDir = dirs[name]
+		k.RequireCertificate = slices.Contains(o.certAuth, name)
 		if slices.ContainsFunc(all, func(other server.Keyspace) bool { return other.Address == k.Address && portOf(k) != "0" }) {
 			return nil, exit.Usagef("give each keyspace a port of its own", "--%s has the address %s twice", EtcdFlag, k.Address)
 		}
@@ -101,6 +104,11 @@ func (o *etcdOptions) parseTLSDirs() (map[string]string, error) {
 			return nil, exit.Usagef(example, "--etcd-tls-dir needs exactly one directory for keyspace %q", name)
 		}
 		dirs[name] = dir
+	}
+	for _, name := range o.certAuth {
+		if dirs[name] == "" {
+			return nil, exit.Usagef(example+" --etcd-client-cert-auth k8s", "--etcd-client-cert-auth needs the name of a keyspace with --etcd-tls-dir, got %q", name)
+		}
 	}
 	return dirs, nil
 }

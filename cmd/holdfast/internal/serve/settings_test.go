@@ -75,6 +75,9 @@ var flagRows = map[string]flagRow{
 	"etcd-confirm": {value: "k8s=7007", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
 		{Name: "k8s", Address: "127.0.0.1:7007", Confirmed: true},
 	}}},
+	"etcd-client-cert-auth": {value: "k8s", with: []string{"--etcd-listen=k8s=127.0.0.1:7007", "--etcd-tls-dir=k8s=/pki"}, changes: fields{"Etcd": []server.Keyspace{
+		{Name: "k8s", Address: "127.0.0.1:7007", TLSDir: "/pki", RequireCertificate: true},
+	}}},
 	"etcd-tls-dir": {value: "k8s=/pki", with: []string{"--etcd-listen=k8s=127.0.0.1:7007"}, changes: fields{"Etcd": []server.Keyspace{
 		{Name: "k8s", Address: "127.0.0.1:7007", TLSDir: "/pki"},
 	}}},
