@@ -7,7 +7,6 @@ origin: external
 source: "sozu-proxy/sozu#1354"
 testbed: in-process
 oracles: [timer]
-plan: CONN-01
 edits:
   - package: kv/osio
     func: Loop.sleep
