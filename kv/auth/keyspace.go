@@ -18,7 +18,7 @@ import (
 type Realm struct {
 	guard    *Guard
 	keyspace string
-	// role is the role of the keyspace's own users. The port accepts the secrets of all of roles.
+	// role is the role of the keyspace's own users. roles lists every role that may log in here.
 	role  string
 	roles []string
 	// ownCA is set if the port does not use the certificates of the cluster.

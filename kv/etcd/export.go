@@ -19,7 +19,7 @@ var ErrLoading = errors.New("the keyspace is being imported or restored")
 // exportAttempts bounds how often an export starts, if it loses the node that it reads from.
 const exportAttempts = 3
 
-// Export makes etcd's snapshot file of a keyspace, at a single revision from during the call
+// Export makes etcd's snapshot file of a keyspace, at a revision that it had during the call
 // (GATE-7). Only the partition of the keyspace takes part. The caller must close the result.
 func Export(ctx context.Context, c *client.Client, name string, scratch snapfile.Scratch, progress snapfile.Progress) (*snapfile.Snapshot, error) {
 	source := func(add func(*etcdpb.Record) error) error {

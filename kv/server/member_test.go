@@ -103,8 +103,8 @@ func testNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 }
 
 // startWithoutTimeouts starts three nodes that do not time out in hand-overs or elections. Node 1
-// has a normal election timeout until the cluster has a leader. It needs virtual time: if a stall of
-// the machine makes node 1 step down, the others refuse their votes until their own timeout.
+// has a normal election timeout until the cluster has a leader. It needs virtual time: if a stall
+// of the machine makes node 1 step down, the others refuse their votes until their own timeout.
 func (c *cluster) startWithoutTimeouts() (leader env.NodeID) {
 	c.start(1, true)
 	c.tune = func(cfg *Config) { cfg.ElectionTimeout, cfg.handOverTimeout = hang, hang }

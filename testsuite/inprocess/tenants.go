@@ -164,7 +164,8 @@ func (t *tenants) replacePassword(ctx context.Context) error {
 	var last tenantCredential
 	t.locked(func() {
 		for _, c := range t.tokens {
-			if c.token != c.who.Secret && t.line.Newest().Allows(c.who, access.Need{}) && t.line.Newest().Allows(c.who, access.Need{Permission: access.LogIn}) {
+			list := t.line.Newest()
+			if c.token != c.who.Secret && list.Allows(c.who, access.Need{}) && list.Allows(c.who, access.Need{Permission: access.LogIn}) {
 				last = c
 			}
 		}

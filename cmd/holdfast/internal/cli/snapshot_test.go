@@ -195,7 +195,7 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 	require.Equal(t, "new\n", p.output("get native"))
 }
 
-// runInterrupted runs a command, and interrupts it in place of its nth request, if it gets that far.
+// runInterrupted runs a command, and interrupts it at its nth request, if it gets that far.
 func (p *program) runInterrupted(line string, n int) (succeeded bool, out string) {
 	var requests atomic.Int64
 	p.fault = func(_ map[string]string, interrupt func()) testnode.Interceptor {

@@ -86,8 +86,8 @@ func (u *userImport) check(ctx context.Context, streams *style.Streams, conn *co
 		return exit.With(exit.Denied, fmt.Errorf("cannot import the users: %w (nothing was written)", err), "")
 	}
 	if u.target.OwnCA && u.list.RequiresUsers(u.keyspace) {
-		streams.Talk("note: a user needs either its password, or a certificate of the CA in --etcd-tls-dir with its name; "+
-			"if etcd required a certificate with each password, the nodes need --etcd-client-cert-auth %s", u.keyspace)
+		streams.Talk("note: a user is identified by its password, or by a certificate of the CA in --etcd-tls-dir with its name; "+
+			"a password alone is enough unless the nodes have --etcd-client-cert-auth %s", u.keyspace)
 	}
 	return nil
 }

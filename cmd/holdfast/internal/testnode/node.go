@@ -13,7 +13,7 @@ import (
 
 // Node is an unsharded cluster of one node.
 type Node struct {
-	// ProxyStatus is described at Proxy.
+	// ProxyStatus makes Proxy also forward the calls Status and Access.
 	ProxyStatus bool
 
 	Address string

@@ -56,8 +56,7 @@ func LoseWrites(cancel func()) Interceptor {
 	})
 }
 
-// Proxy starts a proxy for the node's KV service, and returns its address. Calls for the status and
-// the users pass through if ProxyStatus is set.
+// Proxy starts a proxy for the node's KV service, and returns its address.
 func (n *Node) Proxy(intercept Interceptor) string {
 	conn, err := grpc.NewClient(n.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(n.t, err)
