@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
-	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -125,7 +124,7 @@ func (c *call) authStatus(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.AuthSta
 
 // granted returns the name under which grants refer to a key (GATE-1).
 func (sp *space) granted(key []byte) []byte {
-	return append([]byte(users.KeysOf(string(sp.name))), key...)
+	return slices.Concat(sp.grantPrefix, key)
 }
 
 // checkKeys checks the permissions for the keys that a request selects.

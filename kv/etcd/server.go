@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -148,6 +149,8 @@ type space struct {
 	name      []byte
 	clusterID uint64
 	port      *grpcio.Port
+	// grantPrefix precedes the keyspace's keys in grants.
+	grantPrefix []byte
 	// realm is nil if there is no Config.Guard.
 	realm *auth.Realm
 	// listeners are those of the port, in the same order.
@@ -198,6 +201,7 @@ func (s *Server) spaceNamed(name string) *space {
 		}
 	}
 	sp := &space{Server: s, name: []byte(name), clusterID: xxhash.Sum64String(s.cfg.Cluster + "/" + name), wanted: make(chan struct{}, 1)}
+	sp.grantPrefix = []byte(users.KeysOf(name))
 	s.spaces = append(s.spaces, sp)
 	return sp
 }
