@@ -163,8 +163,8 @@ func (t *tenants) finish(ctx context.Context) error {
 func (t *tenants) replacePassword(ctx context.Context) error {
 	var last tenantCredential
 	t.locked(func() {
+		list := t.line.Newest()
 		for _, c := range t.tokens {
-			list := t.line.Newest()
 			if c.token != c.who.Secret && list.Allows(c.who, access.Need{}) && list.Allows(c.who, access.Need{Permission: access.LogIn}) {
 				last = c
 			}

@@ -68,12 +68,12 @@ func (e *etcdVisitor) send(ctx context.Context, m etcdtest.Method, req proto.Mes
 	port.JSON = m.Path != "" && e.random.IntN(3) == 0
 	err := e.call(fmt.Sprintf("etcd's %s of {%v} (JSON: %t)", m.Name, req, port.JSON), func(*guardedCall) error {
 		err := port.Call(ctx, m, req, &etcdpb.Empty{})
+		e.run.noteEtcdCall(m, port.JSON, err == nil)
 		if status.Code(err) == codes.OutOfRange || strings.HasPrefix(status.Convert(err).Message(), "election:") {
 			return nil // The keyspace has seen the call.
 		}
 		return err
 	}, needs...)
-	e.run.noteEtcdCall(m, port.JSON, err == nil)
 	if admissionOf(err) == denied {
 		e.run.Count("etcd calls denied", 1)
 	}
