@@ -49,16 +49,17 @@
 //
 // # Behaviour
 //
-//   - Followers learn the commit index with the next append or heartbeat. A heartbeat is answered
-//     at once and states nothing durable; an append when it is durable, with one response for all
-//     before it.
+//   - Followers learn the commit index with the next append, heartbeat or read index. A heartbeat
+//     is answered at once and states nothing durable; an append when it is durable, with one
+//     response for all before it.
 //   - A follower without progress between two timed rounds is probed with an empty append.
 //   - A leader whose disk completes no write for ten election timeouts steps down; such a replica
 //     does not campaign either.
 //   - Entries that are not in memory are requested from the shell, one Fetch per follower at a
 //     time. Each must be answered.
 //   - Any replica serves reads: a leader confirms them by a round, or with Config.LeaseReads by a
-//     lease (lease.go); a follower gets the index from its leader.
+//     lease (lease.go); a follower gets the index from its leader, which needs no round if the two
+//     are a quorum.
 //   - During a leadership transfer (Transfer) the leader takes no proposals.
 //   - A replica that requests votes though the committed configuration excludes it is told so, and
 //     never campaigns again (Status.Removed).
@@ -124,8 +125,9 @@
 //	RAFT-9  A committed entry is never truncated.
 //	RAFT-10 A read is granted only by a leader that committed an entry of its term, at an index >=
 //	        its commit index at arrival, after a quorum echoed a later round, or had no newer term
-//	        when it was asked later, or while it holds a lease; or by a follower at such an index of
-//	        its leader. Pending reads are bounded, and none waits where no leader is known.
+//	        when it was asked later or passed the read on, or while it holds a lease; or by a
+//	        follower at such an index of its leader. Pending reads are bounded, and none waits where
+//	        no leader is known.
 //	RAFT-11 Only a leader transfers its leadership, to another replica, for at most one
 //	        ResponseTimeout.
 //	RAFT-12 A leader that sent MsgTimeoutNow holds no lease for the rest of its term.

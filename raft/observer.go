@@ -120,6 +120,9 @@ func (r *Raft) observeSend() {
 	e := Event{Kind: EventSend, Term: r.term, Message: &r.messages[len(r.messages)-1]}
 	if e.Message.Type == MsgReadIndexResp {
 		e.Quorum, e.Lease = r.readQuorum(), r.holdsLease()
+		if to := e.Message.To; r.quorumWithOnly(to) {
+			e.Quorum = r.votersWith(func(id uint64) bool { return ReplicaID(id) == r.id || ReplicaID(id) == to })
+		}
 	}
 	r.cfg.Observer.Observe(e)
 }

@@ -129,15 +129,12 @@ func TestBusyGroupStaysActive(t *testing.T) {
 		"an entry only others have": {before: func(s *solo) { s.mustPropose(1); s.out(); s.ackTo(2, 2); s.ackTo(3, 2); s.quiescence.lastActivity = 0 }},
 		"a write in progress":       {before: func(s *solo) { s.Compact(1); s.out() }},
 		"a read that waits":         {before: func(s *solo) { s.Read(s.now, 1); s.quiescence.lastActivity = 0 }},
-		"a follower's read": {before: func(s *solo) {
-			s.get(Message{Type: MsgReadIndex, From: 2, Term: 6, Round: 1})
-			s.quiescence.lastActivity = 0
-		}},
-		"a transfer":              {before: func(s *solo) { require.NoError(t, s.Transfer(s.now, 2)); s.quiescence.lastActivity = 0 }},
-		"a member that is silent": {before: func(s *solo) { s.peer(3).lastContact = s.now - testElection + testHeartbeat }},
-		"a member of unknown log": {before: func(s *solo) { s.mustPropose(1); s.flush(); s.quiescence.lastActivity = 0; s.refuseAll(3) }},
-		"a fetch":                 {before: func(s *solo) { s.peer(3).progress.FetchStarted() }},
-		"a joint configuration":   {before: func(s *solo) { s.mustChange(change(confchange.Remove, 3)); s.quiescence.lastActivity = 0 }},
+		"a follower's read":         {before: func(s *solo) { s.reads.remote = []remoteRead{{from: 2, nonce: 1}} }},
+		"a transfer":                {before: func(s *solo) { require.NoError(t, s.Transfer(s.now, 2)); s.quiescence.lastActivity = 0 }},
+		"a member that is silent":   {before: func(s *solo) { s.peer(3).lastContact = s.now - testElection + testHeartbeat }},
+		"a member of unknown log":   {before: func(s *solo) { s.mustPropose(1); s.flush(); s.quiescence.lastActivity = 0; s.refuseAll(3) }},
+		"a fetch":                   {before: func(s *solo) { s.peer(3).progress.FetchStarted() }},
+		"a joint configuration":     {before: func(s *solo) { s.mustChange(change(confchange.Remove, 3)); s.quiescence.lastActivity = 0 }},
 		"a learner that lacks all": {before: func(s *solo) {
 			s.mustChange(change(confchange.AddLearner, learner))
 			s.flush()

@@ -22,7 +22,7 @@ func (s *solo) ask(ids ...uint64) Message {
 }
 
 func reply(m Message, index uint64) Message {
-	return Message{Type: MsgReadIndexResp, From: m.To, Term: m.Term, Round: m.Round, LogIndex: index, Reject: index == 0}
+	return Message{Type: MsgReadIndexResp, From: m.To, Term: m.Term, Round: m.Round, LogIndex: index, Commit: index, Reject: index == 0}
 }
 
 // Claim (dissertation §6.4): a follower requests one index for all reads of a turn. Method: two
@@ -44,14 +44,17 @@ func TestFollowerAsksItsLeader(t *testing.T) {
 	require.Zero(t, s.Status().PendingReads)
 }
 
-// Claim (READ-10): the response does not advance the commit index. Method: an index within a
-// divergent log.
-func TestReadAnswerDoesNotCommit(t *testing.T) {
+// Claim (READ-10): the response commits only what is known to equal the leader's log. Method: an
+// index within a divergent log, before and after an append has shown that it matches.
+func TestReadAnswerCommitsOnlyWhatMatches(t *testing.T) {
 	s := following(t, nil)
 	s.get(reply(s.ask(1), 2))
 	require.Equal(t, []ReadGrant{{1, 2}}, s.out().Reads)
 	require.Zero(t, s.Commit())
 	require.Zero(t, s.Applicable())
+	s.answer(Message{Type: MsgAppend, From: 2, Term: 5, LogIndex: 2, LogTerm: 4})
+	s.get(reply(s.ask(2), 2))
+	require.EqualValues(t, 2, s.Applicable(), "the read must not wait for a heartbeat")
 }
 
 // Claim: reads end in order, at indexes that never go back. Method: reordered requests and
@@ -145,13 +148,24 @@ func TestLeaderConfirmsFollowersReads(t *testing.T) {
 	s.echo(3, round)
 	out := s.out()
 	require.Equal(t, []ReadGrant{{ID: 1, Index: 3}}, out.Reads)
-	require.Equal(t, Message{Type: MsgReadIndexResp, Group: 7, From: 1, To: 2, Term: 6, Round: 77, LogIndex: 3}, only(t, out.Messages, MsgReadIndexResp))
+	require.Equal(t, Message{Type: MsgReadIndexResp, Group: 7, From: 1, To: 2, Term: 6, Round: 77, LogIndex: 3, Commit: 3}, only(t, out.Messages, MsgReadIndexResp))
 }
 
-// Claim: with a lease a follower's request is answered at once. Method: one echo, then ask.
+// Claim (READ-26): a request needs no round exactly if its sender and the leader are a quorum.
+// Method: groups of each size.
+func TestRequestConfirmsTheLeader(t *testing.T) {
+	for voters, atOnce := range map[int]bool{2: true, 3: true, 4: false, 5: false} {
+		s := leading(t, voters, nil)
+		answers := of(s.answer(Message{Type: MsgReadIndex, From: 2, Term: 6, Round: 7}), MsgReadIndexResp)
+		require.Equal(t, atOnce, len(answers) == 1, "%d voters", voters)
+	}
+}
+
+// Claim: with a lease a follower's request is answered at once. Method: a quorum echoes, then ask.
 func TestLeaseAnswersFollowers(t *testing.T) {
-	s := leading(t, 3, leases)
+	s := leading(t, 5, leases)
 	s.echo(3, 1)
+	s.echo(4, 1)
 	require.Equal(t, uint64(1), only(t, s.answer(Message{Type: MsgReadIndex, From: 2, Term: 6, Round: 7}), MsgReadIndexResp).LogIndex)
 }
 
@@ -169,12 +183,12 @@ func TestGrantedIndexIsTheOneChecked(t *testing.T) {
 		s.Read(s.now, 1)
 		s.get(Message{Type: MsgReadIndex, From: 2, Term: 6, Round: 7})
 		out := s.out()
+		require.Equal(t, uint64(3), only(t, out.Messages, MsgReadIndexResp).LogIndex)
 		if lease == nil {
 			s.echo(2, s.leading.round)
 			out = s.out()
 		}
 		require.Equal(t, []ReadGrant{{ID: 1, Index: 3}}, out.Reads)
-		require.Equal(t, uint64(3), only(t, out.Messages, MsgReadIndexResp).LogIndex)
 	}
 }
 
@@ -188,7 +202,7 @@ func TestReadsAreRefusedWhereTheyCannotBeServed(t *testing.T) {
 	s.tick()
 	s.flush()
 	no(s.answer(ask))
-	l := leading(t, 3, func(c *Config) { c.MaxPendingReads = 2 })
+	l := leading(t, 5, func(c *Config) { c.MaxPendingReads = 2 })
 	no(l.answer(ask))
 	ask.Term, ask.From = 6, 9
 	no(l.answer(ask))

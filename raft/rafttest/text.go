@@ -98,7 +98,7 @@ func messageText(m *raft.Message) string {
 		if m.Reject {
 			return head + " refused"
 		}
-		return fmt.Sprintf("%s index=%d", head, m.LogIndex)
+		return fmt.Sprintf("%s index=%d commit=%d", head, m.LogIndex, m.Commit)
 	case raft.MsgRemoved:
 		return fmt.Sprintf("%s config=%d", head, m.LogIndex)
 	default:

@@ -179,6 +179,7 @@ func (r *Replica) send(e *raft.Event) {
 	case raft.MsgAppendResp:
 		r.take(stepAcknowledge, r.value, g.upTo(r.get(varLog), m.LogIndex))
 	case raft.MsgReadIndex:
+		r.ConfirmLeader(m.Term)
 		r.reads.forward(m.Round)
 	case raft.MsgReadIndexResp:
 		r.grant(g.Replica(m.To).reads.forwardedUpTo(m.Round), m.LogIndex, e)

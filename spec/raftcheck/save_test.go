@@ -70,7 +70,7 @@ func busyGroup(t *testing.T) *Group {
 	leading.LastIndex, leading.Commit = 2, 1
 	tell(raft.Event{Kind: raft.EventCommit, Index: 1, Quorum: self}, raft.Event{Kind: raft.EventRead, ReadID: 5},
 		raft.Event{Kind: raft.EventGrant, ReadIDs: []uint64{5}, Index: 1, Quorum: self}, raft.Event{Kind: raft.EventRead, ReadID: 6},
-		raft.Event{Kind: raft.EventSend, Message: &raft.Message{Type: raft.MsgReadIndex, Round: 1 << 63}},
+		raft.Event{Kind: raft.EventSend, Message: &raft.Message{Type: raft.MsgReadIndex, Term: 1, Round: 1 << 63}},
 		raft.Event{Kind: raft.EventPropose, Entries: []raft.Entry{{Index: 2, Term: 1, Kind: raft.EntryConfig, Data: joint.Append(nil)}}},
 		raft.Event{Kind: raft.EventOutput, Seq: 3, State: leading, Grants: []raft.ReadGrant{{ID: 5, Index: 1}}})
 	require.Nil(t, g.Rejection())

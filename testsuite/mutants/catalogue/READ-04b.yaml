@@ -8,6 +8,6 @@ specification:
   rule: GrantReadIndex/includes-commits
 edits:
   - package: raft
-    func: Raft.grantReads
-    old: 'LogIndex: s.index, Round: a.nonce})'
-    new: 'LogIndex: max(1, r.durableState.Commit), Round: a.nonce})'
+    func: Raft.grantRemote
+    old: 'LogIndex: index,'
+    new: 'LogIndex: max(1, r.durableState.Commit),'
