@@ -17,6 +17,33 @@ type Reader interface {
 	Scan(lo, hi []byte, fn func(key, value []byte) bool) error
 }
 
+// BulkReader is implemented by a Reader that can look up many keys faster than with Get.
+type BulkReader interface {
+	// GetEach calls fn for each of the keys that has a value, with its position in keys. The keys
+	// should be in ascending order. The value is only valid during the call.
+	GetEach(keys [][]byte, fn func(i int, value []byte)) error
+}
+
+// minBulkKeys is the number of keys from which it pays to set up a bulk read.
+const minBulkKeys = 3
+
+// GetEach is BulkReader.GetEach for any Reader.
+func GetEach(r Reader, keys [][]byte, fn func(i int, value []byte)) error {
+	if bulk, ok := r.(BulkReader); ok && len(keys) >= minBulkKeys {
+		return bulk.GetEach(keys, fn)
+	}
+	for i, key := range keys {
+		value, found, err := r.Get(key)
+		if err != nil {
+			return err
+		}
+		if found {
+			fn(i, value)
+		}
+	}
+	return nil
+}
+
 // Batch collects writes that are applied atomically: after a crash either all or none of them are
 // present, and a batch survives only if all earlier batches do.
 type Batch interface {
@@ -72,15 +99,17 @@ type Sizer interface {
 
 // RowCache caches, in front of an Engine, the rows that state machines have read or written.
 type RowCache interface {
-	// View returns an empty view, for the state of one machine.
+	// View returns an empty view, for the keys of one machine or the records of one keyspace.
 	View() RowView
 }
 
-// RowView holds the cached rows of one state machine, which makes one call at a time. Any row may
-// be evicted.
+// RowView holds the cached rows of one owner. Any row may be evicted. It is safe for concurrent
+// use.
 type RowView interface {
 	// Get returns a copy of the value.
 	Get(key []byte) (version uint64, value []byte, found bool)
+	// Lend calls fn with the value, if there is one. fn must not keep it, or use the cache.
+	Lend(key []byte, fn func(value []byte)) (found bool)
 	// Set stores a copy of the value.
 	Set(key []byte, version uint64, value []byte)
 	Delete(key []byte)

@@ -60,13 +60,13 @@ func New(memory []byte) *Cache {
 // View implements env.RowCache.
 func (c *Cache) View() env.RowView { return &view{cache: c, id: c.views.Add(1)} }
 
-// view holds the rows of one state machine, which makes one call at a time.
+// view holds the rows of one owner.
 type view struct {
 	cache *Cache
 	id    uint64
 	// used is set once a row has been stored. Most followers never store any, and can skip the
 	// lookup in Delete.
-	used bool
+	used atomic.Bool
 }
 
 // Get implements env.RowView.
@@ -84,13 +84,31 @@ func (v *view) Get(key []byte) (version uint64, value []byte, found bool) {
 	return version, value, found
 }
 
+// Lend implements env.RowView.
+func (v *view) Lend(key []byte, fn func(value []byte)) (found bool) {
+	s, hash := v.locate(key)
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	_, r := s.find(s.bucket(hash), hash&tagMask, v.id, key)
+	if r != nil {
+		fn(r.value())
+	}
+	s.mu.Unlock()
+	runtime.KeepAlive(v)
+	return r != nil
+}
+
 // Set implements env.RowView.
 func (v *view) Set(key []byte, version uint64, value []byte) {
 	s, hash := v.locate(key)
 	if s == nil {
 		return
 	}
-	v.used = true
+	if !v.used.Load() {
+		v.used.Store(true)
+	}
 	s.mu.Lock()
 	bucket, tag := s.bucket(hash), hash&tagMask
 	ref, r := s.find(bucket, tag, v.id, key)
@@ -116,7 +134,7 @@ func (v *view) Set(key []byte, version uint64, value []byte) {
 
 // Delete implements env.RowView.
 func (v *view) Delete(key []byte) {
-	if !v.used {
+	if !v.used.Load() {
 		return
 	}
 	s, hash := v.locate(key)
