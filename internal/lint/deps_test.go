@@ -63,7 +63,7 @@ var sets = map[string]string{
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
 	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/... kv/etcdpb",
-	"messages": "google.golang.org/protobuf/proto kv/kvpb kv/etcdpb",
+	"messages": "google.golang.org/protobuf/proto google.golang.org/protobuf/encoding/protowire kv/kvpb kv/etcdpb",
 	"pebble":   "github.com/cockroachdb/pebble/...",
 	"vfs":      "github.com/cockroachdb/pebble/v2/vfs/...",
 }

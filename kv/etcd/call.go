@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -27,6 +28,9 @@ type permissions = func(*auth.Permit) error
 // reply is the reply of a keyspace, with the node and the log index at which it was made.
 type reply struct {
 	*etcdpb.Reply
+	// keys are those of a page that readPage has returned. Reply lacks them.
+	keys keyspace.EncodedKeys
+	// node is 0 unless it is known to be the leader.
 	node, index uint64
 	// bytes is the size of its encoding.
 	bytes int
@@ -55,12 +59,21 @@ func operation(name []byte, request proto.Message) (client.Op, error) {
 
 // exchange executes an operation on a keyspace, and decodes the reply.
 func exchange(ctx context.Context, c *client.Client, op client.Op) (reply, error) {
-	res, err := c.Do(ctx, op)
-	r := reply{Reply: &etcdpb.Reply{}, node: res.Node, index: res.Index, bytes: len(res.Value)}
+	return decodeReply(c.Do(ctx, op))
+}
+
+func decodeReply(res client.Result, err error) (reply, error) {
+	r := replyOf(&res)
+	r.Reply = &etcdpb.Reply{}
 	if err == nil {
 		err = proto.Unmarshal(res.Value, r.Reply)
 	}
 	return r, err
+}
+
+// replyOf returns a reply without its content.
+func replyOf(res *client.Result) reply {
+	return reply{node: res.Node, index: res.Index, bytes: len(res.Value)}
 }
 
 // do executes one of the node's own operations, which pass no admission.
@@ -88,26 +101,44 @@ func (sp *space) send(ctx context.Context, request proto.Message, wait time.Dura
 	return r, err
 }
 
+// request says how a call executes a command or a query.
+type request struct {
+	service.Call
+	message proto.Message
+	// send passes the encoded message to the keyspace.
+	send func(context.Context, *client.Client, client.Op) (reply, error)
+	// forwarded is set if the reply goes to the client. Otherwise the caller assembles a response, and
+	// counts its memory.
+	forwarded bool
+}
+
 // write executes a command, whose reply goes to the client.
 func (c *call) write(ctx context.Context, command *etcdpb.Command, check permissions) (reply, error) {
 	command.DropUnknown()
-	how := service.Call{Permissions: check, Coordinates: len(command.Renew) > 0}
-	how.Kind = kvpb.RequestKind_KEYSPACE_WRITE
-	r, err := c.execute(ctx, how, command, true)
+	req := request{message: command, send: exchange, forwarded: true}
+	req.Kind = kvpb.RequestKind_KEYSPACE_WRITE
+	req.Permissions = check
+	if len(command.Renew) > 0 {
+		req.Coordinates = true
+		req.send = func(ctx context.Context, own *client.Client, _ client.Op) (reply, error) {
+			return c.renewTogether(ctx, own, command.Renew)
+		}
+	}
+	r, err := c.execute(ctx, req)
 	if errors.Is(err, errNoLeader) || errors.Is(err, errTimeout) {
 		c.metrics.failedWrites.Inc()
 	}
 	return r, err
 }
 
-// read executes a query, whose reply goes to the client.
+// read executes a query on the leader. Its reply goes to the client.
 func (c *call) read(ctx context.Context, query *etcdpb.Query, check permissions) (reply, error) {
-	return c.execute(ctx, readCall(check), query, true)
+	return c.execute(ctx, request{Call: readCall(check), message: query, send: exchange, forwarded: true})
 }
 
-// readPart executes a query for a response that the caller assembles, and whose memory it counts.
+// readPart executes a query on the leader, for a response that the caller assembles.
 func (c *call) readPart(ctx context.Context, query *etcdpb.Query, check permissions) (reply, error) {
-	return c.execute(ctx, readCall(check), query, false)
+	return c.execute(ctx, request{Call: readCall(check), message: query, send: exchange})
 }
 
 func readCall(check permissions) service.Call {
@@ -116,15 +147,15 @@ func readCall(check permissions) service.Call {
 
 // execute returns the errors that the client gets. If the keyspace has rejected the request, it
 // also returns the reply.
-func (c *call) execute(ctx context.Context, how service.Call, request proto.Message, forwarded bool) (r reply, err error) {
-	op, err := operation(c.name, request)
+func (c *call) execute(ctx context.Context, req request) (r reply, err error) {
+	op, err := operation(c.name, req.message)
 	if err != nil || len(op.Value) > c.cfg.Requests.Bytes {
 		return r, errTooLarge
 	}
-	how.Bytes = 2 * len(op.Value) // the client copies the request
-	err = c.cfg.Service.Execute(ctx, c.from, how, func(ctx context.Context, x *service.Execution) (err error) {
-		r, err = exchange(ctx, x.Client, op)
-		if forwarded {
+	req.Bytes = 2 * len(op.Value) // the client copies the request
+	err = c.cfg.Service.Execute(ctx, c.from, req.Call, func(ctx context.Context, x *service.Execution) (err error) {
+		r, err = req.send(ctx, x.Client, op)
+		if req.forwarded {
 			x.Result.Bytes = r.bytes
 		}
 		return err

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
@@ -202,7 +203,12 @@ func (x *jsonExchange) serveUnary(ctx context.Context, m *method) error {
 }
 
 // appendJSON appends a message without the white space that protojson adds at random.
-func appendJSON(dst *bytes.Buffer, m any) error {
+func appendJSON(dst *bytes.Buffer, m any) (err error) {
+	if keys, ok := m.(*keyspace.EncodedRange); ok {
+		if m, err = keys.Decode(); err != nil {
+			return err
+		}
+	}
 	text, err := jsonOut.Marshal(m.(proto.Message))
 	if err != nil {
 		return err

@@ -63,26 +63,25 @@ func (c *call) leases(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.LeaseLeases
 	return resp, err
 }
 
-// keepAlive renews leases. A renewal is a log entry, so all requests that arrive while one is in
-// progress share the next.
+// keepAlive renews leases. All requests that arrive while a renewal is in progress share the next.
 func (c *call) keepAlive(ctx context.Context, s messages) error {
 	ctx, life := c.openStream(ctx)
 	defer life.Close()
-	requests := receive(ctx, s, c.cfg.Limits.Renewals, func(req *etcdpb.LeaseRequest) int64 { return req.ID })
+	requests := receive(ctx, s, c.cfg.Limits.Renewals, func(req *etcdpb.LeaseRequest) (int64, int) { return req.ID, 1 })
 	for {
-		var ids []int64
 		select {
-		case id, open := <-requests.values:
-			if !open && requests.err == io.EOF {
-				return nil
-			} else if !open {
-				return requests.err
-			}
-			for ids = append(ids, id); len(requests.values) > 0 && len(ids) < c.cfg.Limits.Renewals; {
-				ids = append(ids, <-requests.values)
-			}
+		case <-requests.arrived:
 		case <-ctx.Done():
 			return streamError(ctx, ctx.Err())
+		}
+		ids, ended := requests.take()
+		switch {
+		case ended == io.EOF:
+			return nil
+		case ended != nil:
+			return ended
+		case len(ids) == 0:
+			continue
 		}
 		// As in etcd, a renewal does not wait forever, because another node may still save the lease.
 		bounded, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -115,7 +115,7 @@ func (c *call) resign(ctx context.Context, req *etcdpb.ResignRequest) (*etcdpb.H
 }
 
 func (c *call) leader(ctx context.Context, req *etcdpb.LeaderRequest) (*etcdpb.LeaderResponse, error) {
-	resp, err := c.rangeKeys(ctx, oldestContender(req.Name))
+	resp, err := c.decodedRange(ctx, oldestContender(req.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func (o *observer) followLeader(ctx context.Context) error {
 	var current *etcdpb.RangeResponse
 	_, err := o.patiently(ctx, func() (reply, error) {
 		return o.lobby.throttled(ctx, func() (_ reply, err error) {
-			current, err = o.rangeKeys(ctx, o.candidates)
+			current, err = o.decodedRange(ctx, o.candidates)
 			return reply{}, err
 		})
 	})

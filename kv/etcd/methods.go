@@ -154,7 +154,7 @@ func (sp *space) register() {
 			desc.Methods = append(desc.Methods, grpc.MethodDesc{
 				MethodName: name,
 				Handler: func(_ any, ctx context.Context, receive func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
-					return sp.serveUnary(ctx, &m, receive)
+					return forGRPC(sp.serveUnary(ctx, &m, receive))
 				},
 			})
 			continue

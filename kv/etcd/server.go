@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
@@ -96,6 +97,9 @@ type Config struct {
 	// IsMember reports whether another node still belongs to the cluster. If it is nil, the server
 	// presents itself as the only member.
 	IsMember func(node uint64) bool
+	// AskNode passes a read to this node, without the detour through its own client. If it is nil, the
+	// client executes all reads.
+	AskNode func(ctx context.Context, req *kvpb.Request) *kvpb.Response
 	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It
 	// returns nil if there is no such replica, and may be nil itself.
 	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
@@ -158,11 +162,12 @@ type space struct {
 	// outdated is set if the member list has named an address that now serves another keyspace.
 	outdated atomic.Bool
 	// wanted is signaled when a call waits for the verification of an address, or outdated is set.
-	wanted  chan struct{}
-	feed    feed
-	lobby   lobby
-	known   lastKnown
-	metrics metrics
+	wanted   chan struct{}
+	feed     feed
+	lobby    lobby
+	renewals renewals
+	known    lastKnown
+	metrics  metrics
 	// snapshots has a slot for each snapshot file.
 	snapshots semaphore
 }

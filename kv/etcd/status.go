@@ -39,7 +39,7 @@ func (k *lastKnown) note(r reply) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.revision = max(k.revision, r.Revision)
-	if r.index > k.index { // Replies overtake each other.
+	if r.node != 0 && r.index > k.index { // Replies overtake each other.
 		if r.node != k.leader {
 			k.leaderChanges.Add(1)
 		}

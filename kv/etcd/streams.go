@@ -71,31 +71,3 @@ func streamError(ctx context.Context, err error) error {
 	}
 	return err
 }
-
-// inbox has the requests of a stream. err is set before values is closed, and is io.EOF if the
-// client has nothing more to send.
-type inbox[T any] struct {
-	values chan T
-	err    error
-}
-
-// receive reads the requests of a stream in the background, at most ahead of its handler. keep
-// returns what the handler needs of a request.
-func receive[Request, T any](ctx context.Context, s messages, ahead int, keep func(*Request) T) *inbox[T] {
-	in := &inbox[T]{values: make(chan T, ahead)}
-	go func() {
-		for {
-			req := new(Request)
-			if in.err = s.RecvMsg(req); in.err != nil {
-				close(in.values)
-				return
-			}
-			select {
-			case in.values <- keep(req):
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	return in
-}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
@@ -15,10 +17,18 @@ import (
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
+const (
+	// watchRequestBytes is the memory of the requests that a stream reads ahead, so that they can
+	// share a query. A request takes about watchRequestOverhead more than its encoding.
+	watchRequestBytes    = 32 << 10
+	watchRequestOverhead = 256
+)
+
 // watcher carries the messages of one watch stream. Its methods run on one goroutine.
 type watcher struct {
 	*call
-	out messages
+	out    messages
+	fanOut fanOut
 	// stream may only be used while the feed is locked. work is signaled when it has work.
 	stream *stream.Stream
 	work   chan struct{}
@@ -54,8 +64,9 @@ func (w *watcher) close() {
 func (c *call) watch(ctx context.Context, s messages) error {
 	ctx, w := c.openWatcher(ctx, s)
 	defer w.close()
-	requests := receive(ctx, s, 0, func(req *etcdpb.WatchRequest) *etcdpb.WatchRequest { return req })
-	arriving := requests.values
+	requests := receive(ctx, s, watchRequestBytes, func(req *etcdpb.WatchRequest) (*etcdpb.WatchRequest, int) {
+		return req, watchRequestOverhead + proto.Size(req)
+	})
 	ticks := time.NewTicker(c.cfg.ProgressInterval)
 	defer ticks.Stop()
 	for {
@@ -64,14 +75,12 @@ func (c *call) watch(ctx context.Context, s messages) error {
 		case <-w.work:
 		case <-ticks.C:
 			c.feed.locked(w.stream.Tick)
-		case req, open := <-arriving:
-			if open {
-				err = w.handle(ctx, req)
-			} else if requests.err == io.EOF {
-				arriving = nil // The watches outlast the requests.
-			} else {
-				return requests.err
+		case <-requests.arrived:
+			batch, ended := requests.take()
+			if ended != nil && ended != io.EOF { // The watches outlast the requests.
+				return ended
 			}
+			err = w.handleAll(ctx, batch)
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -89,13 +98,30 @@ func (w *watcher) mayWatch(req *etcdpb.WatchCreateRequest) permissions {
 	return func(p *auth.Permit) error { return w.checkKeys(p, req.Key, req.RangeEnd, auth.Read) }
 }
 
+// handleAll passes requests to the stream. All of them have arrived, so one query tells each the
+// current revision.
+func (w *watcher) handleAll(ctx context.Context, requests []*etcdpb.WatchRequest) error {
+	now := sync.OnceValues(func() (reply, error) { return w.query(ctx, &etcdpb.Query{}) })
+	for i, req := range requests {
+		if i > 0 {
+			if err := w.step(ctx); err != nil {
+				return err
+			}
+		}
+		if err := w.handle(req, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // handle passes a request to the stream.
-func (w *watcher) handle(ctx context.Context, req *etcdpb.WatchRequest) error {
+func (w *watcher) handle(req *etcdpb.WatchRequest, current func() (reply, error)) error {
 	if req.CancelRequest != nil {
 		w.feed.locked(func() { w.stream.Cancel(req.CancelRequest.WatchId, "") })
 		return nil
 	}
-	now, err := w.query(ctx, &etcdpb.Query{})
+	now, err := current()
 	switch create := req.CreateRequest; {
 	case create != nil && errors.Is(err, errDenied):
 		w.feed.locked(func() { w.stream.Reject(errDenied.Error(), &etcdpb.Reply{}) })
@@ -136,14 +162,12 @@ func (w *watcher) step(ctx context.Context) error {
 		case query != nil:
 			err = w.catchUp(ctx, query)
 		case resp == nil:
+			w.fanOut = fanOut{} // An idle stream holds no events.
 			return nil
 		case len(resp.Events) > 0 && !w.from.Caller.May(w.mayWatch(req)): // GATE-1
 			w.feed.locked(func() { w.stream.Cancel(resp.WatchId, errDenied.Error()) })
-		case !w.from.Queue(proto.Size(resp), allowance):
-			return errOverloaded
 		default:
-			resp.Header = w.header(resp.Header.Revision)
-			err = w.out.SendMsg(resp)
+			err = w.respond(resp)
 		}
 		if err != nil {
 			return err
@@ -152,6 +176,22 @@ func (w *watcher) step(ctx context.Context) error {
 	}
 	sleep.Wake(w.work)
 	return nil
+}
+
+// respond completes a response, and sends it.
+func (w *watcher) respond(resp *etcdpb.WatchResponse) (err error) {
+	resp.Header = w.header(resp.Header.Revision)
+	var message any = resp
+	var size int
+	if _, isGRPC := w.out.(grpc.ServerStream); !isGRPC {
+		size = proto.Size(resp)
+	} else if message, size, err = w.fanOut.encode(resp); err != nil {
+		return err
+	}
+	if !w.from.Queue(size, allowance) {
+		return errOverloaded
+	}
+	return w.out.SendMsg(message)
 }
 
 // catchUp executes the query of a watch that is behind the hub.
@@ -165,5 +205,5 @@ func (w *watcher) catchUp(ctx context.Context, query *etcdpb.Query) error {
 }
 
 func (w *watcher) query(ctx context.Context, query *etcdpb.Query) (reply, error) {
-	return w.patiently(ctx, func() (reply, error) { return w.readPart(ctx, query, w.anyKey(auth.Data)) })
+	return w.patiently(ctx, func() (reply, error) { return w.readPartNearby(ctx, query, w.anyKey(auth.Data)) })
 }

@@ -207,6 +207,12 @@ func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	return resp
 }
 
+// ReadLocally runs a read of one of the node's front ends on this node. It has no limits of its
+// own, and the response shares no memory with the node.
+func (k *KV) ReadLocally(ctx context.Context, req *kvpb.Request) *kvpb.Response {
+	return k.local(ctx, req)
+}
+
 // local runs a request on this node.
 func (k *KV) local(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	req.WatchCredit = 0 // a unary call has only one response

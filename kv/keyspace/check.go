@@ -90,6 +90,8 @@ func (s Span) Contains(key []byte) bool {
 	return bytes.Compare(s.From, key) <= 0 && (s.To == nil || bytes.Compare(key, s.To) < 0)
 }
 
+func (s Span) empty() bool { return s.To != nil && bytes.Compare(s.From, s.To) >= 0 }
+
 // ReadOnly reports whether a transaction has nothing but ranges, in any branch.
 func ReadOnly(txn *etcdpb.TxnRequest) bool {
 	writes := func(op *etcdpb.RequestOp) bool {

@@ -18,6 +18,15 @@
 // later the horizon follows, and sweeps delete the records below it. In between, a watch that is
 // just behind can still catch up.
 //
+// # Counting
+//
+// Each response to a range has the number of all its keys, whatever its limit. A replica therefore
+// remembers its counts for blocks of keys, in a census. The churn lists the keys that were recently
+// created or deleted, and carries a census to another revision. Both are only kept in memory, and
+// start empty after a restart or a Raft snapshot.
+//
+// # Upgrades
+//
 // A keyspace is upgraded when its partition reaches feature.LevelQuotas. Until then it writes
 // exactly what older programs do: it has no settings, buries nothing, and ETCD-8 to ETCD-11 do not
 // hold.
@@ -45,4 +54,10 @@
 //	        written, and about an eighth later at most. The limits on size take precedence.
 //	ETCD-11 A watch can start at the current revision. One that spans a drop or a load ends as
 //	        compacted.
+//	ETCD-12 The count of a range is exact. Once a replica has counted keys, it does not read them
+//	        again for another count, apart from a block at each end of the range, as long as its
+//	        churn reaches the revision. The memory for that is bounded, and no command depends on it.
+//	ETCD-13 A cached record equals that of the engine, or the write that the batch is about to make.
+//	ETCD-14 All pages of a range are read at one revision, from replicas that have applied at least
+//	        as much as the one that has served the first page.
 package keyspace

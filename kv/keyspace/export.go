@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"cmp"
+	"bytes"
 
 	"google.golang.org/protobuf/proto"
 
@@ -58,7 +58,7 @@ func Export(snapshot env.Reader, prefix []byte, names []string, after []byte, li
 		}
 		k := set.newSpace(name)
 		var records []*etcdpb.Record
-		var heads []head
+		var heads []keyHead
 		first := len(page)
 		err := k.scan(from, kindChange, func(key string, value []byte) (bool, error) {
 			r, h, err := exportedRecord(key, value)
@@ -66,18 +66,18 @@ func Export(snapshot env.Reader, prefix []byte, names []string, after []byte, li
 				return true, err
 			}
 			if more = len(page) == limit || maxBytes <= 0; !more {
-				records, heads, maxBytes = append(records, r), append(heads, h), maxBytes-2*len(key)-int(h.size)
+				records = append(records, r)
+				heads = append(heads, keyHead{r.Kv.GetKey(), h})
+				maxBytes -= 2*len(key) + int(h.size)
 				page = append(page, Exported{Key: []byte(name + "\x00" + key)})
 			}
 			return !more, nil
 		})
+		if err == nil {
+			err = k.eachValue(heads, false, func(i int, value []byte) { records[i].Kv.Value = bytes.Clone(value) })
+		}
 		for i := 0; i < len(records) && err == nil; i++ {
-			var read, encoded error
-			if kv := records[i].Kv; kv != nil {
-				records[i].Kv, read = k.withValue(kv.Key, heads[i])
-			}
-			page[first+i].Value, encoded = proto.Marshal(records[i])
-			err = cmp.Or(read, encoded)
+			page[first+i].Value, err = proto.Marshal(records[i])
 		}
 		if more || err != nil {
 			return page, more, err

@@ -197,7 +197,7 @@ func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Repl
 	if len(req.Key) > 0 {
 		span = SpanOf(req.Key, req.RangeEnd)
 	}
-	var previous []head
+	var previous []keyHead
 	// passed is the size of all changes that were examined, and bytes that of the selected ones.
 	next, examined, passed, selected := position{revision: k.revision + 1}, 0, 0, 0
 	first, end, err := k.narrow(req, from, next)
@@ -222,15 +222,16 @@ func (k *space) changes(req *etcdpb.ChangesRequest, size int, reply *etcdpb.Repl
 		if !req.PrevKv || k.upgraded && c.head.at.revision == k.horizon {
 			c.previous = head{}
 		}
-		reply.Events, previous = append(reply.Events, event), append(previous, c.previous)
+		reply.Events = append(reply.Events, event)
+		previous = append(previous, keyHead{event.Kv.Key, c.previous})
 		selected += len(value) + int(c.previous.size)
 		return true, err
 	})
-	for i, event := range reply.Events {
-		if err == nil && previous[i].exists() {
-			event.PrevKv, err = k.withValue(event.Kv.Key, previous[i])
-		}
+	if err != nil {
+		return err
 	}
 	reply.Next = &etcdpb.Position{Revision: next.revision, Index: uint32(next.index)}
-	return err
+	return k.eachValue(previous, false, func(i int, value []byte) {
+		reply.Events[i].PrevKv = previous[i].keyValue(previous[i].key, bytes.Clone(value))
+	})
 }

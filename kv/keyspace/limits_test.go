@@ -52,6 +52,7 @@ func newBench(t testing.TB) *bench {
 	var err error
 	b.set, err = Open(b.records, []byte{0x20})
 	require.NoError(t, err)
+	b.set.CountBytes = 1 << 20
 	return b
 }
 
@@ -65,6 +66,17 @@ func (b *bench) applyTo(name string, c *etcdpb.Command, w Writer) *etcdpb.Reply 
 	command, err := proto.Marshal(c)
 	require.NoError(b, err)
 	encoded, err := b.set.Apply([]byte(name), command, b.now, w)
+	require.NoError(b, err)
+	reply := &etcdpb.Reply{}
+	require.NoError(b, proto.Unmarshal(encoded, reply))
+	return reply
+}
+
+// query asks the bench's set, or a frozen copy of it.
+func (b *bench) query(set *Set, q *etcdpb.Query) *etcdpb.Reply {
+	query, err := proto.Marshal(q)
+	require.NoError(b, err)
+	encoded, _, err := set.QueryFrom(b.records, []byte("k"), query, b.now)
 	require.NoError(b, err)
 	reply := &etcdpb.Reply{}
 	require.NoError(b, proto.Unmarshal(encoded, reply))
@@ -215,6 +227,8 @@ func FuzzRequests(f *testing.F) {
 		b.put("a", "y", 7)
 		b.upgrade()
 		_, _, err := b.set.Query([]byte("k"), request, b.now)
+		require.NoError(t, err)
+		_, _, err = b.set.Freeze([]byte("k"), 1).QueryFrom(b.records, []byte("k"), request, b.now)
 		require.NoError(t, err)
 		_, err = b.set.Apply([]byte("k"), request, b.now, b.records)
 		require.NoError(t, err)

@@ -34,6 +34,7 @@ func (k *space) reset(revision int64, w Writer) {
 	k.clear(w, k.upgraded)
 	k.state = state{horizonAt: never, firstDeadline: never, upgraded: k.upgraded, settings: k.settings}
 	k.startAt(revision)
+	k.forgetCounts()
 }
 
 // vacant reports whether a load may begin without replacing anything.

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
+	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 )
@@ -38,7 +39,8 @@ func TestKeyspacesFollowTheModel(t *testing.T) {
 				}
 				r.step()
 				if k := r.spaces[r.IntN(2)]; r.IntN(r.batchSize) == 0 {
-					r.checkQuery(k)
+					r.checkQuery(k, k.Query())
+					r.checkQuery(k, k.Count())
 					r.checkChanges(k)
 				}
 			}
@@ -63,6 +65,9 @@ type modelRun struct {
 	batchSize int
 	// widths draws the transactions that get many operations.
 	widths *rand.Rand
+	// The set gets these whenever it is opened.
+	cache      env.RowCache
+	countBytes int
 
 	upgraded, changesSettings bool
 }
@@ -87,6 +92,7 @@ func newOldModelRun(t *testing.T, seed uint64) *modelRun {
 	r := &modelRun{
 		Rand: rand.New(rand.NewPCG(seed, 0)), t: t, engine: engine, batch: engine.NewBatch(),
 		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5), widths: rand.New(rand.NewPCG(seed, 1)),
+		cache: rowcache.New(make([]byte, 8<<10)), countBytes: [...]int{0, 2000, 8000, 1 << 20}[seed%4],
 	}
 	for _, name := range []string{"a", "ab"} {
 		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.NewOld(r.now.Margin)}, []byte(name)})
@@ -106,6 +112,8 @@ func (r *modelRun) endBatch() {
 	r.set, err = keyspace.Open(r.engine, []byte(modelPrefix))
 	require.NoError(r.t, err)
 	r.set.Upgraded = r.upgraded
+	r.set.CountBytes = r.countBytes
+	r.set.UseCache(r.cache)
 }
 
 func (r *modelRun) upgrade() {
@@ -191,26 +199,40 @@ func (r *modelRun) query(k modelSpace, q *etcdpb.Query) *etcdpb.Reply {
 	return r.decode(encoded, err)
 }
 
-// checkQuery checks a random query. The keyspace changes between the pages of a range.
-func (r *modelRun) checkQuery(k modelSpace) {
-	q := k.Query()
-	want := k.Model.Query(q)
+// checkQuery checks a query. The keyspace changes between the pages of a range, which are read from
+// frozen copies.
+func (r *modelRun) checkQuery(k modelSpace, q *etcdpb.Query) {
 	if q.Page == nil {
-		r.requireEqual(q, want, r.query(k, q))
+		r.requireEqual(q, k.Model.Query(q), r.query(k, q))
 		return
 	}
-	cursor := keyspace.NewCursor(q.Page)
-	for !cursor.Done() {
-		page := &etcdpb.Query{Page: cursor.Page(), PageSize: q.PageSize}
-		reply := r.query(k, page)
+	var want *etcdpb.Reply
+	read := keyspace.NewRangeRead(q.Page)
+	for !read.Done() {
+		if !read.Begun() {
+			want = k.Model.Query(q)
+		}
+		page := &etcdpb.Query{PageSize: q.PageSize}
+		page.Page, _ = read.Next()
+		r.endBatch()
+		encoded, _, err := r.set.Freeze(k.name, 1+r.IntN(2)).QueryFrom(r.engine, k.name, r.encode(page), r.now)
+		require.NoError(r.t, err)
+		require.LessOrEqual(r.t, r.set.MeasureCounts(), r.countBytes)
+		reply, keys, err := keyspace.DecodePage(encoded)
+		require.NoError(r.t, err)
 		if expected := k.Model.Query(page); reply.Failure != 0 || expected.Failure != 0 {
 			r.requireEqual(page, expected, reply)
+		}
+		failure, err := read.Add(reply, keys, 1)
+		require.NoError(r.t, err)
+		if failure != 0 {
 			return
 		}
-		cursor.Add(reply.Revision, reply.Op.ResponseRange, reply.NextKey)
 		r.step()
 	}
-	r.requireEqual(q, want.Op.GetResponseRange(), cursor.Response())
+	got, err := read.Response().Decode()
+	require.NoError(r.t, err)
+	r.requireEqual(q, want.Op.GetResponseRange(), got)
 }
 
 // checkChanges reads the history in pages. Below the compacted revision it may be gone, but it must

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
@@ -35,17 +36,37 @@ func (k *space) scanHeads(kind string, span Span, limit int) (heads []keyHead, n
 		hi = kind + string(span.To)
 	}
 	size := 0
-	err = k.scan(kind+string(span.From), hi, func(record string, value []byte) (bool, error) {
-		h := keyHead{key: []byte(record[1:])}
+	var keys arena
+	err = k.scanInPlace(kind+string(span.From), hi, func(record, value []byte) (bool, error) {
 		if len(heads) == limit || size >= pageBytes {
-			next = h.key
+			next = bytes.Clone(record[1:])
 			return false, nil
 		}
-		err := decodeNumbers(record, value, h.fields())
-		heads, size = append(heads, h), size+len(record)
-		return true, err
+		h, ok := decodeHead(value)
+		if !ok {
+			return false, damaged(string(record))
+		}
+		if len(heads) == minStepKeys { // The range is not a small one.
+			heads = slices.Grow(heads, min(limit, maxStepKeys)-len(heads))
+		}
+		heads = append(heads, keyHead{keys.clone(record[1:]), h})
+		size += len(record)
+		return true, nil
 	})
 	return heads, next, err
+}
+
+// arena copies many small byte strings with few allocations.
+type arena struct{ block []byte }
+
+func (a *arena) clone(b []byte) []byte {
+	const maxBlock = 16 << 10
+	if len(b) > cap(a.block)-len(a.block) {
+		a.block = make([]byte, 0, max(len(b), min(4*cap(a.block), maxBlock)))
+	}
+	start := len(a.block)
+	a.block = append(a.block, b...)
+	return slices.Clip(a.block[start:])
 }
 
 // headAt returns the head that a key had at a revision, given that it was changed afterwards. That
@@ -60,39 +81,36 @@ func (k *space) headAt(key []byte, revision int64) (h head, err error) {
 	return h, err
 }
 
-// withValue returns a version of a key with its value.
-func (k *space) withValue(key []byte, h head) (*etcdpb.KeyValue, error) {
-	at := h.at.key()
-	record, _, err := k.get(at)
-	if err != nil {
-		return nil, err
+// readable returns the revision at which a range is read, or why it cannot be read.
+func (k *space) readable(requested int64) (revision int64, err error) {
+	switch {
+	case requested <= 0:
+		return k.revision, nil
+	case requested > k.revision:
+		return 0, failure(etcdpb.Failure_FUTURE_REVISION)
+	case requested < k.compacted:
+		return 0, failure(etcdpb.Failure_COMPACTED)
 	}
-	c, err := decodeChange(at, record)
-	if err == nil && !bytes.Equal(c.key, key) {
-		err = damaged(at)
-	}
-	return h.keyValue(key, c.value), err
+	return requested, nil
 }
 
-// page reads the beginning of a range in the order of keys, and examines at most size keys. It
-// counts those that exist, and returns those that pass the filters, up to the request's limit. next
-// is where the range continues, or nil. after is for headsAndTombstones. A transaction passes 0,
-// because examined does not count the changes that are read otherwise.
-func (k *space) page(req *etcdpb.RangeRequest, size int, after int64) (page *etcdpb.RangeResponse, next []byte, examined int, err error) {
-	revision := req.Revision
-	switch {
-	case revision <= 0:
-		revision = k.revision
-	case revision > k.revision:
-		return nil, nil, 0, failure(etcdpb.Failure_FUTURE_REVISION)
-	case revision < k.compacted:
-		return nil, nil, 0, failure(etcdpb.Failure_COMPACTED)
+// txnPage reads the beginning of a transaction's range in the order of keys. It counts the keys
+// that exist, and returns those that pass the filters, up to the request's limit. next is where the
+// range continues, or nil.
+//
+// What it examines decides whether the transaction exceeds a limit, which must be the same on all
+// replicas. So it takes none of the shortcuts of queryPage, which depend on what a replica
+// remembers.
+func (k *space) txnPage(req *etcdpb.RangeRequest) (page *etcdpb.RangeResponse, next []byte, examined int, err error) {
+	revision, err := k.readable(req.Revision)
+	if err != nil {
+		return nil, nil, 0, err
 	}
 	var heads []keyHead
 	if revision == k.revision {
-		heads, next, err = k.heads(req.Key, req.RangeEnd, size)
+		heads, next, err = k.heads(req.Key, req.RangeEnd, pageRecords)
 	} else {
-		heads, next, err = k.headsAndTombstones(req.Key, req.RangeEnd, size, after)
+		heads, next, err = k.headsAndTombstones(req.Key, req.RangeEnd, pageRecords, 0)
 	}
 	if err != nil {
 		return nil, nil, 0, err

@@ -64,8 +64,12 @@ func (p position) compare(o position) int {
 	return cmp.Or(cmp.Compare(p.revision, o.revision), cmp.Compare(p.index, o.index))
 }
 
-func (p position) key() string {
-	return kindChange + number(p.revision) + string(binary.BigEndian.AppendUint32(nil, uint32(p.index)))
+func (p position) key() string { return string(p.appendKey(make([]byte, 0, changeKeyLen))) }
+
+func (p position) appendKey(dst []byte) []byte {
+	dst = append(dst, kindChange...)
+	dst = binary.BigEndian.AppendUint64(dst, uint64(p.revision))
+	return binary.BigEndian.AppendUint32(dst, uint32(p.index))
 }
 
 // changeKeyLen is the length of position.key.
@@ -115,6 +119,12 @@ func (h *head) exists() bool { return h.version != 0 }
 
 func (h *head) encode() []byte { return appendNumbers(make([]byte, 0, 32), h.fields()) }
 
+func decodeHead(value []byte) (h head, ok bool) {
+	r := canon.NewReader(value)
+	readNumbers(&r, h.fields())
+	return h, r.Done() == nil
+}
+
 // keyValue returns the key as clients see it.
 func (h *head) keyValue(key, value []byte) *etcdpb.KeyValue {
 	return &etcdpb.KeyValue{Key: key, Value: value, CreateRevision: h.create, ModRevision: h.at.revision, Version: h.version, Lease: h.lease}
@@ -133,16 +143,22 @@ func (c *change) encode() []byte {
 }
 
 // decodeChange decodes a record of kindChange. The result shares memory with value.
-func decodeChange(key string, value []byte) (c change, err error) {
+func decodeChange(key string, value []byte) (change, error) {
+	c, ok := parseChange(value)
+	if !ok || len(key) != changeKeyLen || c.head.at != positionOf(key) {
+		return c, damaged(key)
+	}
+	return c, nil
+}
+
+// parseChange is decodeChange without the comparison with the record's key.
+func parseChange(value []byte) (c change, ok bool) {
 	r := canon.NewReader(value)
 	readNumbers(&r, c.head.fields())
 	readNumbers(&r, c.previous.fields())
 	c.key = r.Bytes(r.Uvarint())
 	c.value = r.Rest()
-	if r.Err() != nil || len(key) != changeKeyLen || c.head.at != positionOf(key) || c.head.size != int64(len(c.value)) {
-		return c, damaged(key)
-	}
-	return c, nil
+	return c, r.Err() == nil && c.head.size == int64(len(c.value))
 }
 
 // recordOverhead is the approximate size of the records of a change, besides keys and values.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/limit"
 )
 
 // never is a time that does not come.
@@ -30,8 +31,14 @@ type Set struct {
 	Limits Limits
 	// Upgraded must be set after Open if the partition has feature.LevelQuotas.
 	Upgraded bool
+	// CountBytes bounds the memory with which the keyspaces count their keys quickly (ETCD-12). It
+	// affects no result.
+	CountBytes int
+	// Observer is notified when that limit is reached. It may be nil.
+	Observer limit.Observer
 
 	engine env.Reader
+	cache  env.RowCache
 	prefix []byte
 	// all are sorted by name. A keyspace is listed once a command has been applied to it.
 	all []*space
@@ -51,6 +58,11 @@ type space struct {
 	limits *Limits
 	table
 	state
+	churn churn
+	// censuses belong to the queries of frozen copies. Commands only ever replace the pointer.
+	censuses *censuses
+	// counting is nil unless the keyspace is a frozen copy.
+	counting *countLimits
 }
 
 // failure is the error of a request that is rejected. Any other error is fatal.
@@ -100,7 +112,25 @@ func (k *space) readState() error {
 		return err
 	}
 	k.state, err = decodeState(value)
+	k.forgetCounts()
 	return err
+}
+
+// UseCache makes the keyspaces keep records in a cache from now on.
+func (s *Set) UseCache(cache env.RowCache) {
+	s.cache = cache
+	for _, k := range s.all {
+		k.cache = newRecordCache(cache)
+	}
+}
+
+// add lists a keyspace.
+func (s *Set) add(k *space, at int) {
+	s.all = slices.Insert(s.all, at, k)
+	k.cache = newRecordCache(s.cache)
+	for _, other := range s.all {
+		other.forgetCounts() // Its share of CountBytes has shrunk.
+	}
 }
 
 // newSpace returns a keyspace that has not been written to.
@@ -110,6 +140,7 @@ func (s *Set) newSpace(name string) *space {
 	if s.floor != 0 {
 		k.startAt(s.floor)
 	}
+	k.forgetCounts()
 	return k
 }
 
@@ -151,27 +182,32 @@ func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
 		return nil
 	})
 	if err == nil && !listed {
-		s.all = slices.Insert(s.all, at, k)
+		s.add(k, at)
 	}
 	if err == nil && unused != nil {
 		s.remove(unused, w)
 	}
 	s.updateDue()
-	return k.encodeReply(reply, err)
+	return k.appendReply(nil, reply, err)
 }
 
 // atomically keeps the effects of do only if it succeeds (ETCD-2). It stores the state with them
 // (ETCD-1).
 func (s *Set) atomically(k *space, w Writer, do func() error) error {
 	before := k.state
+	churnBefore := k.churn
 	s.dirty = true
 	if err := do(); err != nil {
 		k.state = before
+		k.churn = churnBefore
 		k.undo()
 		return err
 	}
 	if k.revision != before.revision {
 		s.revisions++
+	}
+	if s.Observer.If(limit.KeyCountBytes, k.churn.bytes > s.countShare()) {
+		k.churn.trim(s.countShare())
 	}
 	k.set(kindState, k.encode())
 	k.commit(w)
@@ -207,15 +243,15 @@ func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply)
 	return failure(etcdpb.Failure_MALFORMED)
 }
 
-// encodeReply completes the reply to a request that has ended with err.
-func (k *space) encodeReply(reply *etcdpb.Reply, err error) ([]byte, error) {
+// appendReply completes the reply to a request that has ended with err.
+func (k *space) appendReply(dst []byte, reply *etcdpb.Reply, err error) ([]byte, error) {
 	if rejected, is := errors.AsType[failure](err); is {
 		reply = &etcdpb.Reply{Failure: etcdpb.Failure(rejected), Compacted: reply.Compacted}
 	} else if err != nil {
 		return nil, err
 	}
 	reply.Revision = k.revision
-	return proto.Marshal(reply)
+	return proto.MarshalOptions{}.MarshalAppend(dst, reply)
 }
 
 // Query answers an encoded etcdpb.Query with an encoded etcdpb.Reply. Without a name it lists all
@@ -238,14 +274,15 @@ func (s *Set) QueryFrom(reader env.Reader, name, query []byte, now Now) (encoded
 	case len(name) == 0:
 		reply.Summaries = s.Summaries()
 	default:
-		err = k.query(&q, now, reply)
+		encoded, err = k.query(&q, now, reply)
 		idle = err == nil && q.Changes.GetFrom().GetRevision() > k.revision
 	}
-	encoded, err = k.encodeReply(reply, err)
+	encoded, err = k.appendReply(encoded, reply, err)
 	return encoded, idle, err
 }
 
-func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error) {
+// query fills in the reply, except for the fields that it returns already encoded.
+func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (encoded []byte, err error) {
 	size := pageRecords
 	if q.PageSize != 0 {
 		size = min(size, int(q.PageSize))
@@ -258,8 +295,7 @@ func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error)
 	case k.load != 0:
 		err = failure(etcdpb.Failure_LOADING)
 	case q.Page != nil:
-		reply.Op = &etcdpb.ResponseOp{}
-		reply.Op.ResponseRange, reply.NextKey, _, err = k.page(q.Page, size, q.Page.Revision)
+		encoded, reply.NextKey, err = k.queryPage(q.Page, size)
 	case q.Txn != nil && ReadOnly(q.Txn):
 		reply.Op, err = k.execute(&etcdpb.RequestOp{RequestTxn: q.Txn})
 	case q.Txn != nil:
@@ -271,7 +307,7 @@ func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (err error)
 	case q.Leases:
 		err = k.listLeases(reply)
 	}
-	return err
+	return encoded, err
 }
 
 // Summaries describes all keyspaces, in the order of their names.

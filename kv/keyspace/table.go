@@ -19,6 +19,7 @@ type Writer interface {
 // engine does not have yet, and the writes of the current command can be undone (ETCD-2).
 type table struct {
 	engine env.Reader
+	cache  recordCache
 	// prefix begins the engine keys of all records.
 	prefix []byte
 	// written has the writes of the batch. A nil value is a deletion.
@@ -76,7 +77,16 @@ func (t *table) get(key string) (value []byte, found bool, err error) {
 	if value, written := t.written[key]; written || t.cleared && key != kindMembers {
 		return value, value != nil, nil
 	}
-	return t.engine.Get(t.engineKey(key))
+	engineKey := t.engineKey(key)
+	record := engineKey[len(t.prefix):]
+	if value, found = t.cache.get(record); found {
+		return value, true, nil
+	}
+	value, found, err = t.engine.Get(engineKey)
+	if found && err == nil {
+		t.cache.set(record, value)
+	}
+	return value, found, err
 }
 
 // getNumbers decodes a record into fields, which it leaves alone if there is none.
@@ -91,31 +101,36 @@ func (t *table) getNumbers(key string, fields []*int64) (found bool, err error) 
 // scan calls fn for the records in [lo, hi), until it returns false or an error. The value is only
 // valid during the call, and fn must not use the table. The records must be of one kind.
 func (t *table) scan(lo, hi string, fn func(key string, value []byte) (more bool, err error)) error {
+	return t.scanInPlace(lo, hi, func(key, value []byte) (bool, error) { return fn(string(key), value) })
+}
+
+// scanInPlace is scan with keys that are only valid during the call too.
+func (t *table) scanInPlace(lo, hi string, fn func(key, value []byte) (more bool, err error)) error {
 	live := t.liveKeys(lo[0])
 	own, hasOwn := live.First(lo, hi)
 	var stopped, failed error
 	more := true
-	visit := func(key string, value []byte) {
+	visit := func(key, value []byte) {
 		more, stopped = fn(key, value)
 		more = more && stopped == nil
 	}
-	visitOwnBefore := func(end string) {
-		for more && hasOwn && own < end {
-			visit(own, t.written[own])
+	visitOwnBefore := func(end []byte) {
+		for more && hasOwn && own < string(end) {
+			visit([]byte(own), t.written[own])
 			own, hasOwn = live.First(own+"\x00", hi)
 		}
 	}
 	if !t.cleared && lo < hi {
 		failed = t.engine.Scan(t.engineKey(lo), t.engineKey(hi), func(engineKey, value []byte) bool {
-			key := string(engineKey[len(t.prefix):])
+			key := engineKey[len(t.prefix):]
 			visitOwnBefore(key)
-			if _, replaced := t.written[key]; more && !replaced {
+			if _, replaced := t.written[string(key)]; more && !replaced {
 				visit(key, value)
 			}
 			return more
 		})
 	}
-	visitOwnBefore(hi)
+	visitOwnBefore([]byte(hi))
 	return cmp.Or(failed, stopped)
 }
 
@@ -150,6 +165,7 @@ func (t *table) clear(w Writer, upgraded bool) {
 	if upgraded {
 		w.DeleteRange(t.engineKey(kindTombstone), t.engineKey(kindEnd))
 	}
+	t.cache.clear()
 	members, written := t.written[kindMembers]
 	t.written, t.cleared = map[string][]byte{}, true
 	clear(t.order[:])
@@ -166,11 +182,14 @@ func (t *table) commit(w Writer) {
 			continue
 		}
 		key = append(key[:len(t.prefix)], t.writes[i].key...)
-		if value := t.writes[i].value; value == nil {
+		value := t.writes[i].value
+		if value == nil {
 			w.Delete(key)
 		} else {
 			w.Set(key, value)
 		}
+		// The cache may be ahead of the engine, because get looks at the writes of the batch first.
+		t.cache.set(key[len(t.prefix):], value)
 	}
 	t.endCommand()
 }

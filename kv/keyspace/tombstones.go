@@ -92,29 +92,20 @@ func (k *space) headsAndTombstones(key, end []byte, limit int, after int64) (hea
 	return heads, next, nil
 }
 
-// tombstones returns the first buried tombstones of a span, and where they continue.
+// tombstones returns the first buried tombstones of a span, and where they continue. If the churn
+// knows which keys were deleted after the revision, older deletions cost nothing (ETCD-8).
 func (k *space) tombstones(span Span, limit int, after int64) (buried []keyHead, next []byte, err error) {
-	buried, next, err = k.scanHeads(kindTombstone, span, limit)
-	if err != nil || next == nil || after == 0 || k.revision-after > int64(limit) {
-		return buried, next, err
+	if after == 0 || !k.churn.covers(after) {
+		return k.scanHeads(kindTombstone, span, limit)
 	}
-	// The later pages of a range are read at a revision that has just passed. The few changes since
-	// then show which keys it lacks, however many were deleted before (ETCD-8).
-	var recent []keyHead
-	var examined, size int
-	complete := true
-	err = k.scan(position{revision: after + 1}.key(), kindReplaced, func(record string, value []byte) (bool, error) {
-		complete = examined < limit && size < historyPageBytes
-		examined++
-		size += len(value)
-		c, err := decodeChange(record, value)
-		if !c.head.exists() && span.Contains(c.key) {
-			recent = append(recent, keyHead{bytes.Clone(c.key), c.head})
+	recent := k.churn.between(after, k.revision)
+	// After many changes elsewhere, it is cheaper to read the few tombstones that the span may have.
+	if len(recent) > limit {
+		buried, next, err = k.scanHeads(kindTombstone, span, limit)
+		if err != nil || next == nil {
+			return buried, nil, err
 		}
-		return complete, err
-	})
-	if complete {
-		return recent, nil, err
 	}
-	return buried, next, err
+	buried, next = firstDeletions(recent, span, limit)
+	return buried, next, nil
 }

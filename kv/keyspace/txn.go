@@ -214,9 +214,9 @@ func (t *txn) rangeKeys(req *etcdpb.RangeRequest) (*etcdpb.RangeResponse, error)
 	case req.Revision != 0 && req.Revision < t.compacted:
 		return nil, failure(etcdpb.Failure_COMPACTED)
 	}
-	cursor := NewCursor(req)
+	cursor := newCursor(req)
 	for !cursor.Done() {
-		page, next, examined, err := t.page(cursor.Page(), pageRecords, 0)
+		page, next, examined, err := t.txnPage(cursor.Page())
 		if err != nil {
 			return nil, err
 		}
@@ -301,6 +301,9 @@ func (t *txn) write(c *change) error {
 	if t.upgraded && !c.head.exists() {
 		t.unburied = append(t.unburied, keyHead{c.key, c.head})
 	}
+	if c.head.exists() != c.previous.exists() {
+		t.churn.add(c)
+	}
 	return t.store(c)
 }
 
@@ -315,6 +318,7 @@ func (k *space) store(c *change) error {
 	k.set(c.head.at.key(), c.encode())
 	if c.previous.exists() {
 		k.set(replacedKey(c.key, c.head.at.revision), c.previous.encode())
+		k.cache.evict(c.previous.at)
 		k.keys, k.bytes = k.keys-1, k.bytes-int64(len(c.key))-c.previous.size
 	}
 	if c.head.exists() {

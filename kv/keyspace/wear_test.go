@@ -59,8 +59,7 @@ func TestDeletedKeysDoNotWearOutARange(t *testing.T) {
 	// This is a later page of a range, whose revision has just passed.
 	all.Revision = b.put("recent", "", 0).Revision
 	b.delete("recent", "")
-	reply := &etcdpb.Reply{}
-	require.NoError(t, b.set.all[0].query(&etcdpb.Query{Page: all, PageSize: 10}, b.now, reply))
+	reply := b.query(b.set, &etcdpb.Query{Page: all, PageSize: 10})
 	require.Len(t, reply.Op.ResponseRange.Kvs, 1)
 	require.Empty(t, reply.NextKey)
 }

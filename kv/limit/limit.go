@@ -43,6 +43,7 @@ const (
 	LockQueues          Name = "lock_queues"
 	LockQueueBytes      Name = "lock_queue_bytes"
 	JournalBytes        Name = "journal_bytes"
+	KeyCountBytes       Name = "key_count_bytes"
 )
 
 // The limits of a replica (replica.Config, replica.Limits).

@@ -41,7 +41,7 @@ func (m *Machine) Install(s *Stage, mark raft.Mark) error {
 	s.ended = true
 	next.participant.ended = m.participant.ended + 1 // any key lock may have been released
 	if m.cache != nil {
-		next.store.rows = m.cache.View()
+		next.useCache(m.cache)
 	}
 	m.state, m.stage = next, nil
 	m.journal = journal{}

@@ -35,11 +35,12 @@ func (m *Machine) QueryKeyspace(name, query []byte, maxRecords int) (KeyspaceAns
 	if err != nil {
 		return answer, fmt.Errorf("machine: partition %d: take an engine snapshot: %w", m.Group(), err)
 	}
-	answer.View = &KeyspaceView{set: m.keyspaces.Freeze(name), snapshot: snapshot, now: now}
+	answer.View = &KeyspaceView{set: m.keyspaces.Freeze(name, maxRecords), snapshot: snapshot, now: now}
 	return answer, nil
 }
 
-// KeyspaceView is one keyspace as of one applied index.
+// KeyspaceView is one keyspace as of one applied index. The views of a machine share what they have
+// counted, so only one of them may be queried at a time.
 type KeyspaceView struct {
 	set      *keyspace.Set
 	snapshot env.Snapshot
@@ -78,6 +79,15 @@ func (r *limitedReader) Get(key []byte) (value []byte, found bool, err error) {
 		return nil, false, errQueryTooLong
 	}
 	return r.Reader.Get(key)
+}
+
+// GetEach implements env.BulkReader.
+func (r *limitedReader) GetEach(keys [][]byte, fn func(i int, value []byte)) error {
+	r.left -= len(keys)
+	if r.left < 0 {
+		return errQueryTooLong
+	}
+	return env.GetEach(r.Reader, keys, fn)
 }
 
 // Scan implements env.Reader.

@@ -19,12 +19,14 @@ type keyspaceTable struct {
 	leases *leaseTable
 }
 
-func (t *keyspaceTable) load() (err error) {
+func (t *keyspaceTable) load(limits *Limits) (err error) {
 	t.Set, err = keyspace.Open(keyspaceReader{t.store}, t.store.keys.key(nil, kindKeyspace))
 	if err != nil {
 		return keyspaceError(err)
 	}
 	t.Upgraded = t.store.atLeast(feature.LevelQuotas)
+	t.CountBytes = limits.KeyCountBytes
+	t.Observer = limits.Observer
 	return nil
 }
 

@@ -61,6 +61,9 @@ type Limits struct {
 	// MaxJournalBytes is how much of its newest changes the journal keeps for watches, unless the log
 	// is compacted earlier. It holds up to twice as much. This limit may differ between replicas.
 	MaxJournalBytes int
+	// KeyCountBytes bounds the memory with which the keyspaces of a group count their keys quickly.
+	// This limit may differ between replicas.
+	KeyCountBytes int
 	// MaxLevel is the highest supported feature level. It is feature.MaxLevel, except in tests that
 	// simulate older versions of the program.
 	MaxLevel uint64
@@ -108,6 +111,7 @@ func DefaultLimits() Limits {
 		MaxLockQueues:       1024,
 		MaxLockQueueBytes:   8 << 20,
 		MaxJournalBytes:     32 << 20,
+		KeyCountBytes:       4 << 20,
 	}
 }
 

@@ -79,7 +79,10 @@ func (m *Machine) Owner() raft.ReplicaID { return m.owner }
 func (m *Machine) Limits() Limits { return *m.limits }
 
 // UseCache makes the machine keep rows in a cache from now on.
-func (m *Machine) UseCache(c env.RowCache) { m.cache, m.store.rows = c, c.View() }
+func (m *Machine) UseCache(c env.RowCache) {
+	m.cache = c
+	m.useCache(c)
+}
 
 // KeepWritten sets whether Apply adds the rows that it writes to the cache. That is worth the
 // memory only on a replica that is likely to serve reads.

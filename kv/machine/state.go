@@ -22,6 +22,12 @@ type state struct {
 	keyspaces   *keyspaceTable
 }
 
+// useCache makes the components keep rows in empty views of a cache.
+func (s *state) useCache(c env.RowCache) {
+	s.store.rows = c.View()
+	s.keyspaces.UseCache(c)
+}
+
 // loadState connects the components, and loads everything but the user's keys from an image.
 func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 	store, err := openStore(engine, image, limits.MaxLevel)
@@ -47,5 +53,5 @@ func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 		store: store, versions: versions, expiries: s.expiries, keyspaces: s.keyspaces,
 		sessions: s.sessions, participant: s.participant, coordinator: s.coordinator,
 	}
-	return s, errors.Join(s.sessions.load(), s.leases.load(), s.expiries.load(), s.participant.load(), s.coordinator.load(), s.keyspaces.load())
+	return s, errors.Join(s.sessions.load(), s.leases.load(), s.expiries.load(), s.participant.load(), s.coordinator.load(), s.keyspaces.load(limits))
 }

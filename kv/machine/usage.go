@@ -18,6 +18,7 @@ type Usage struct {
 	Leases                                     int
 	// LockQueues and LockQueueBytes describe the index of the queues of distributed locks.
 	LockQueues, LockQueueBytes int
+	KeyCountBytes              int
 	// LeasesByUser is nil if no lease belongs to a user.
 	LeasesByUser map[string]int
 }
@@ -49,6 +50,7 @@ func (m *Machine) Usage() (u Usage, err error) {
 		}
 		u.LeasesByUser[l.user]++
 	}
+	u.KeyCountBytes = m.keyspaces.MeasureCounts()
 	queues := &m.store.queues
 	u.LockQueues, u.LockQueueBytes = queues.measure()
 	switch {

@@ -90,4 +90,6 @@
 //	NODE-37 A leader does not propose a copy of a write that has no response yet.
 //	NODE-38 All groups of a node act on one judgment of its health, even if they are idle.
 //	NODE-39 Lists and long queries of keyspaces read an engine snapshot, off the apply lanes.
+//	NODE-40 A follower whose state machine keeps a query of a keyspace waiting rejects it soon, and
+//	        rejects further ones until it has caught up.
 package node

@@ -220,6 +220,7 @@ func (c *Config) nodeConfig(members []env.NodeID, addresses map[env.NodeID]strin
 	nc.LeaseReads, nc.MaxClockDrift = c.LeaseReads, c.MaxClockDrift
 	// The other half of the processors is left to the network, the log and compactions.
 	nc.ApplyLanes = min(max(runtime.GOMAXPROCS(0)/2, 1), env.ApplyLanes)
+	nc.Limits.KeyCountBytes = int(c.cacheBytes() / keyCountShare / int64(max(c.Partitions, 1)))
 	for _, id := range members {
 		nc.Members = append(nc.Members, node.Member{ID: id, PeerAddress: addresses[id], ClientAddress: addresses[id]})
 	}
@@ -232,6 +233,8 @@ func (c *Config) nodeConfig(members []env.NodeID, addresses map[env.NodeID]strin
 func (c *Config) cacheBytes() int64 { return cmp.Or(c.CacheBytes, storage.DefaultCache) }
 
 const (
+	// keyCountShare is the ratio of the cache to the memory with which keyspaces count their keys.
+	keyCountShare   = 16
 	defaultReplicas = 3
 	reportEvery     = time.Second
 	// quiesceAfter is a few election timeouts. Waking a group costs one round of messages, whereas

@@ -205,7 +205,8 @@ func TestPlainRequestsKeepExactFlowControl(t *testing.T) {
 		blocked := c.rawRequest("/v3/watch")
 		require.NoError(t, blocked.WriteData(1, false, []byte(`{"create_request":{"key":"aw==","start_revision":2}}`)))
 		blocked.readFor(time.Second)
-		require.NoError(t, blocked.WriteData(1, false, []byte(`{}`)))
+		const beyondReadAhead = 200
+		require.NoError(t, blocked.WriteData(1, false, bytes.Repeat([]byte(`{}`), beyondReadAhead)))
 		blocked.sendBlanks(blocked.window)
 		require.Zero(t, blocked.credit)
 		require.Equal(t, 1000, blocked.received, "the response fills its window exactly")

@@ -201,10 +201,17 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 	return l
 }
 
+// needsNodeWithoutReplica reports whether a replica would keep the responses off the limited links,
+// by serving the reads of its node itself.
+func (l *loadTrial) needsNodeWithoutReplica() bool { return l.inKeyspace && l.reads && !l.slowClient }
+
 func (l *loadTrial) requirePass(t *testing.T) {
 	// A sync.Pool keeps a finished cluster and its disks alive for one collection. Left alone, each
 	// collection would find more such clusters, and postpone the next one further.
 	runtime.GC()
+	if l.needsNodeWithoutReplica() {
+		l.nodes = 4
+	}
 	t.Logf("%+v", l.loadSettings)
 	l.value = bytes.Repeat([]byte{'v'}, l.valueBytes)
 	requireOutcome(t, verdict.Pass, executeWith(t, l.plan(), l.prepare))
@@ -258,6 +265,11 @@ func (l *loadTrial) execute() (err error) {
 	through := l.run.Cluster.Node(l.leader.Number%l.nodes + 1)
 	if l.slowClient {
 		through = l.leader
+	}
+	for _, st := range l.run.Cluster.Statuses() {
+		if l.needsNodeWithoutReplica() && replicaOf(st, partition) == nil {
+			through = l.run.Cluster.Node(int(st.Node))
+		}
 	}
 	l.front, err = l.connect(ctx, l.run.Operator, through)
 	if err != nil {

@@ -319,4 +319,8 @@ var Table = []Limit{
 		Name: limit.DeletedKeys, Values: []int{1, 2, 4},
 		node: func(c *node.Config, v int) { c.Tuning.Txn.DeletedKeys = v },
 	},
+	{
+		Name: limit.KeyCountBytes, Values: []int{1, 1000, 4000},
+		node: func(c *node.Config, v int) { c.Limits.KeyCountBytes = v },
+	},
 }

@@ -1,6 +1,7 @@
 package work_test
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -136,4 +137,43 @@ func (r *run) keyspaceOps() (ops []*etcdpb.RequestOp) {
 		ops = append(ops, op)
 	}
 	return ops
+}
+
+// keyspaceList reads all keys in pages, as Kubernetes does, while keys are created and deleted.
+// Each page has the count of all remaining keys.
+func keyspaceList(r *run) {
+	const pageKeys, shortQuery = 16, 8
+	r.addToKeyspace(nested(r.puts("a", 0)))
+	revision := int64(filledRevision)
+	switch r.draw("current", "old", "after deletions") {
+	case "old":
+		r.addToKeyspace(nested(r.puts("a", 0)))
+	case "after deletions":
+		r.addToKeyspace(nested(r.puts("a000000-", 0)))
+		r.addToKeyspace(nested(r.puts("b", 0)))
+		for _, prefix := range []string{"a000000-", "b"} {
+			all := &etcdpb.DeleteRangeRequest{Key: key(prefix, 0), RangeEnd: key(prefix, r.n)}
+			r.addToKeyspace(&etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: all}})
+		}
+		revision += 4
+	}
+	changing := r.draw("quiet", "changing") == "changing"
+	r.startCounting()
+	for listed := 0; listed < r.n; listed += pageKeys {
+		page := &etcdpb.RangeRequest{Key: key("a", listed), RangeEnd: []byte("c"), Limit: pageKeys, Revision: revision}
+		query := r.encode(&etcdpb.Query{Page: page})
+		answer, err := r.machine.QueryKeyspace(keyspaceName, query, shortQuery)
+		require.NoError(r.t, err)
+		view := answer.View
+		answer, err = view.Query(keyspaceName, query)
+		require.NoError(r.t, errors.Join(err, view.Close()))
+		var reply etcdpb.Reply
+		require.NoError(r.t, proto.Unmarshal(answer.Reply, &reply))
+		require.EqualValues(r.t, r.n-listed, reply.Op.GetResponseRange().GetCount())
+		if changing {
+			r.addToKeyspace(&etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: key("b", listed)}}})
+			r.addToKeyspace(&etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: &etcdpb.DeleteRangeRequest{Key: key("a", r.n-1-listed)}}})
+			r.apply()
+		}
+	}
 }

@@ -31,6 +31,7 @@ func TestWorkGrowsLinearly(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	requireLinear(t, 60, map[string]func(*run){
 		"keyspace": onMachine(keyspaceEntries), "native": onMachine(nativeEntries), "client": onMachine(clientTransaction),
+		"paged list": onMachine(keyspaceList),
 	})
 }
 

@@ -32,14 +32,21 @@ func (o *op) fillKeyspace(m *message) *kvpb.Request {
 		r.Ops = nil
 	case wait > 0:
 		r.Kind, r.WatchWaitMs = kvpb.RequestKind_KEYSPACE_WAIT, uint32(wait/time.Millisecond)
+	default:
+		r.Stale = o.spec.Stale
+		r.Follower = o.spec.Follower
 	}
 	return r
 }
 
 // checkKeyspace only keeps the request within the limit of a message. The node checks the rest.
 func (v *validator) checkKeyspace(o *Op) string {
-	if o.Stale || o.Follower || len(o.Key)+len(o.Value) > maxBatchBytes {
-		return "a request to a keyspace must go to the leader, and fit into a message"
+	needsLeader := o.Kind == KeyspaceWrite || o.Limit < 0 || o.keyspaceWait() > 0
+	switch {
+	case needsLeader && (o.Stale || o.Follower):
+		return "this request to a keyspace must go to the leader"
+	case len(o.Key)+len(o.Value) > maxBatchBytes:
+		return "a request to a keyspace must fit into a message"
 	}
 	return ""
 }

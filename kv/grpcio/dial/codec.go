@@ -17,6 +17,10 @@ type generated interface {
 	UnmarshalVT(data []byte) error
 }
 
+// Encoded is a message that is already encoded, in several parts. Codec sends them without copying,
+// so they must never change.
+type Encoded [][]byte
+
 // buffers has one buffer size for each power of two. A pool clears a whole buffer before reusing
 // it, and gRPC's default pool has no size between 32 KiB and 1 MiB, which is the size of batches
 // under load.
@@ -27,6 +31,13 @@ func (Codec) Name() string { return proto.Name }
 
 // Marshal implements encoding.CodecV2.
 func (Codec) Marshal(v any) (mem.BufferSlice, error) {
+	if parts, ok := v.(Encoded); ok {
+		data := make(mem.BufferSlice, len(parts))
+		for i, part := range parts {
+			data[i] = mem.SliceBuffer(part)
+		}
+		return data, nil
+	}
 	m, ok := v.(generated)
 	if !ok {
 		return encoding.GetCodecV2(proto.Name).Marshal(v)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/stack"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -154,7 +155,10 @@ func (c *call) receiveOnly(recv func(any) error, message any) (err error) {
 // handler interrupts RecvMsg, so do runs on another goroutine, which ends soon afterwards.
 func (c *call) untilEnded(do func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- do() }()
+	go func() {
+		stack.Grow()
+		done <- do()
+	}()
 	select {
 	case err := <-done:
 		return err

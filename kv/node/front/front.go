@@ -100,6 +100,7 @@ type Front struct {
 	ranges              rangeReads
 	watches             watches
 	keyspaceWaits       keyspaceWaits
+	followerReads       followerReads
 	// NoteRejectedCalls and NoteShedResponses make the node report an overload until these times.
 	callsRejectedUntil, responsesShedUntil env.Instant
 	// Transactions is a component of the node in its own right, since it exchanges messages with
@@ -120,6 +121,7 @@ func New(cfg Config, deps Deps) *Front {
 	f.reads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)
 	f.staleReads = newBacklog(&f.backend, &f.readLoad, math.MaxInt)
 	f.ranges.init(&f.backend, &f.readLoad)
+	f.followerReads.slow = map[raft.GroupID]*slowFollower{}
 	f.reservations = newReservations(&f.backend)
 	f.Transactions = newTransactions(&f.backend)
 	return f
@@ -182,6 +184,9 @@ func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 // another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
 	due := min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
+	if len(f.followerReads.timed) > 0 {
+		due = min(due, f.followerReads.expire(now))
+	}
 	if f.waiting() > 0 || f.writes.newest != nil || f.txns.newest != nil || f.reads.newest != nil || f.staleReads.newest != nil {
 		for _, b := range f.backlogs() {
 			due = min(due, b.endTurn(now))

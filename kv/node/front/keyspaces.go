@@ -77,12 +77,24 @@ func renewsKeyspaceLeases(req *kvpb.Request) bool {
 
 // readKeyspace handles KEYSPACE_READ.
 func (f *Front) readKeyspace(q *request) {
-	read := &keyspaceRead{request: q, ranges: &f.ranges}
+	read := &keyspaceRead{request: q, part: keyspacePartOf(q.req), ranges: &f.ranges}
 	q.startTimeout()
-	if f.reads.admitRead(q) {
-		f.LeaderRead(q.replica, read)
+	b := f.backlogOfRead(q)
+	if b.admitRead(q) {
+		f.startKeyspaceRead(read)
 	} else {
-		f.reads.delay(q, func() { f.LeaderRead(q.replica, read) })
+		b.delay(q, func() { f.startKeyspaceRead(read) })
+	}
+}
+
+func (f *Front) startKeyspaceRead(r *keyspaceRead) {
+	switch {
+	case (r.req.Stale || r.req.Follower) && !leads(r.replica):
+		f.followerReads.start(r)
+	case r.req.Stale:
+		r.use().ReadStale(r)
+	default:
+		f.LeaderRead(r.replica, r)
 	}
 }
 
@@ -95,12 +107,15 @@ func (f *Front) awaitKeyspace(q *request) {
 		return
 	}
 	wait := min(time.Duration(q.req.WatchWaitMs)*time.Millisecond, maxKeyspaceWait)
-	q.use().ReadStale(&keyspaceRead{request: q, waits: &f.keyspaceWaits, until: f.Host.Now().Add(wait)})
+	q.use().ReadStale(&keyspaceRead{request: q, part: keyspacePartOf(q.req), waits: &f.keyspaceWaits, until: f.Host.Now().Add(wait)})
 }
 
 // keyspaceRead answers a query.
 type keyspaceRead struct {
 	*request
+	// part is kept apart from the request, which the shell may reuse before a late read has run.
+	part     *machine.KeyspacePart
+	follower followerState
 	// ranges runs the query if it turns out to be long. It is nil for the changes that feed
 	// watches, which must not wait behind lists, and whose pages are bounded.
 	ranges *rangeReads
@@ -122,12 +137,11 @@ func (r *keyspaceRead) Read(m *machine.Machine) (size int) {
 		r.levelTooLow = uint32(m.Level())
 		return 0
 	}
-	part := keyspacePartOf(r.req)
 	maxRecords := math.MaxInt
 	if r.ranges != nil {
 		maxRecords = r.cfg.Requests.PagePairs / shortQueryShare
 	}
-	r.answer, r.err = m.QueryKeyspace(part.Name, part.Request, maxRecords)
+	r.answer, r.err = m.QueryKeyspace(r.part.Name, r.part.Request, maxRecords)
 	return max(len(r.answer.Reply), examinedBytes*r.answer.Examined)
 }
 
@@ -135,6 +149,7 @@ func (r *keyspaceRead) Read(m *machine.Machine) (size int) {
 func (r *keyspaceRead) ReadDone(index uint64) {
 	r.index = index
 	switch {
+	case !r.end():
 	case r.readFailed():
 	case r.levelTooLow != 0:
 		r.rejectLevel(keyspaceRequirement, uint64(r.levelTooLow))
@@ -151,8 +166,10 @@ func (r *keyspaceRead) ReadDone(index uint64) {
 
 // ReadDropped implements replica.Reader.
 func (r *keyspaceRead) ReadDropped(why replica.Drop) {
-	r.release()
-	r.dropped(why)
+	if r.end() {
+		r.release()
+		r.dropped(why)
+	}
 }
 
 // continueOnView moves a long query to the range lane, and lets another read take its place in the
@@ -168,8 +185,7 @@ func (r *keyspaceRead) continueOnView() {
 
 // run implements longRead.
 func (r *keyspaceRead) run() readWork {
-	part := keyspacePartOf(r.req)
-	answer, err := r.answer.View.Query(part.Name, part.Request)
+	answer, err := r.answer.View.Query(r.part.Name, r.part.Request)
 	r.answer.Reply = answer.Reply
 	r.err = err
 	return readWork{keys: answer.Examined, bytes: len(answer.Reply), seeks: 1}

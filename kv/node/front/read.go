@@ -15,16 +15,20 @@ import (
 
 // read handles READ and SCAN.
 func (f *Front) read(q *request) {
-	b := &f.reads
-	if q.req.Stale {
-		b = &f.staleReads
-	}
+	b := f.backlogOfRead(q)
 	// A read with a reservation waits for its turn on the keys instead.
 	if q.req.Reservation != 0 || b.admitRead(q) {
 		f.startRead(q)
 	} else {
 		b.delay(q, func() { f.startRead(q) })
 	}
+}
+
+func (f *Front) backlogOfRead(q *request) *backlog {
+	if q.req.Stale {
+		return &f.staleReads
+	}
+	return &f.reads
 }
 
 func (f *Front) startRead(q *request) {

@@ -95,6 +95,15 @@ func (g Generator) Query() *etcdpb.Query {
 	return &etcdpb.Query{Page: g.read(), PageSize: pick[uint32](g, 0, 1, 2, 3)}
 }
 
+// Count returns a query for a range that counts more keys than it returns.
+func (g Generator) Count() *etcdpb.Query {
+	req := &etcdpb.RangeRequest{
+		Key: pick(g, []byte{0}, g.key()), RangeEnd: pick(g, []byte{0}, []byte{0}, g.key()),
+		Revision: pick(g, 0, g.revision()), Limit: 1, CountOnly: g.oneIn(2),
+	}
+	return &etcdpb.Query{Page: req, PageSize: pick[uint32](g, 0, 0, 2, 5)}
+}
+
 // Watch returns a valid request for a watch without an ID.
 func (g Generator) Watch() *etcdpb.WatchCreateRequest {
 	req := &etcdpb.WatchCreateRequest{

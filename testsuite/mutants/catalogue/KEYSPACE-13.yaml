@@ -6,6 +6,6 @@ oracles: [keyspaces/range]
 quick: true
 edits:
   - package: kv/keyspace
-    func: Cursor.Page
+    func: cursor.Page
     old: 'page.Revision = c.resp.Header.GetRevision()'
     new: ''

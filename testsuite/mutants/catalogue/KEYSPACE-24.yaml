@@ -9,7 +9,7 @@ oracles: [liveness]
 edits:
   - package: kv/etcd
     func: call.execute
-    old: 'how.Bytes = 2 * len(op.Value)'
+    old: 'req.Bytes = 2 * len(op.Value)'
     new: |
       if len(op.Key) > 0 {
         return r, statusOf(context.DeadlineExceeded)

@@ -18,5 +18,5 @@ edits:
     new: '0'
   - package: kv/node/front
     func: Front.readKeyspace
-    old: 'f.reads.admitRead(q)'
+    old: 'b.admitRead(q)'
     new: 'true'

@@ -7,7 +7,7 @@ testbed: in-process
 oracles: [etcd/range]
 plan: PORT-03
 edits:
-  - package: kv/etcd
-    func: call.readRange
-    old: '&& cursor.Restart()'
-    new: '&& req.Revision < 0 && cursor.Restart()'
+  - package: kv/keyspace
+    func: RangeRead.mayRestart
+    old: 'r.cursor.req.Revision <= 0'
+    new: 'r.cursor.req.Revision < 0'

@@ -95,6 +95,7 @@ func (p place) checkMachine(r *replica.Replica) {
 	}
 	p.atMost("lock-queues", u.LockQueues, l.MaxLockQueues, "indexed lock queues (MACH-25)")
 	p.atMost("lock-queues", u.LockQueueBytes, l.MaxLockQueueBytes, "bytes of indexed lock queues (MACH-25)")
+	p.atMost("key-counts", u.KeyCountBytes, l.KeyCountBytes, "bytes with which keyspaces count their keys (ETCD-12)")
 	p.accounted("state-machine", err)
 
 	history, w := r.Watches().Usage(), &p.cfg.Tuning.Watch

@@ -61,7 +61,7 @@ func (d *driver) Start() {
 				}
 				d.write(client, w)
 			})
-		case Read:
+		case Read, Count:
 			d.run.InjectAt(c.At, c.Client, (&read{driver: d, Call: c}).begin)
 		default:
 			d.run.World.At(env.Instant(c.At), func() { d.watcherOf(c).inject(c) })
@@ -157,28 +157,45 @@ type read struct {
 	*driver
 	*Call
 	query *etcdpb.Query
-	// cursor is nil unless the query is a range. want is the model's result at the first page.
-	cursor *keyspace.Cursor
-	want   *etcdpb.RangeResponse
-	// sent is the query in progress, and committed is what was committed when it began.
+	// random chooses the replicas.
+	random *rand.Rand
+	// pages is nil unless the query is a range. want is the model's result at the first page.
+	pages *keyspace.RangeRead
+	want  *etcdpb.RangeResponse
+	// sent is the query in progress, and committed is what was committed when it began. That is nil
+	// for a stale read.
 	sent      *etcdpb.Query
 	committed []uint64
 }
 
 func (r *read) begin(c *workload.Client) {
-	if r.query = r.generator(r.Call).Query(); r.query.Page != nil {
-		r.cursor = keyspace.NewCursor(r.query.Page)
+	g := r.generator(r.Call)
+	r.query = g.Query()
+	if r.Op == Count {
+		r.query = g.Count()
+	}
+	r.random = g.Rand
+	if r.query.Page != nil {
+		r.pages = keyspace.NewRangeRead(r.query.Page)
 	}
 	r.send(c)
 }
 
 func (r *read) send(c *workload.Client) {
-	r.sent, r.committed = r.query, r.run.Oracle.Committed()
-	if r.cursor != nil {
-		r.sent = &etcdpb.Query{Page: r.cursor.Page(), PageSize: r.query.PageSize}
+	op := core.Op{Kind: core.KeyspaceRead, Key: []byte(r.Keyspace), Deadline: c.Deadline()}
+	r.sent = r.query
+	if r.pages != nil {
+		r.sent = &etcdpb.Query{PageSize: r.query.PageSize}
+		r.sent.Page, op.Stale = r.pages.Next()
 	}
+	r.committed = nil
+	if !op.Stale {
+		r.committed = r.run.Oracle.Committed()
+		op.Follower = r.random.IntN(2) == 0
+	}
+	op.Value = encode(r.sent)
 	c.Begin(r)
-	c.Submit(r, core.Op{Kind: core.KeyspaceRead, Key: []byte(r.Keyspace), Value: encode(r.sent), Deadline: c.Deadline()})
+	c.Submit(r, op)
 }
 
 // Complete implements workload.Call.
@@ -187,23 +204,40 @@ func (r *read) Complete(_ *workload.Client, done *core.Completion) bool {
 		return true
 	}
 	model, reply := r.checkRead(r.Keyspace, r.committed, &done.Result), decode(done.Result.Value)
-	if want := model.Query(r.sent); r.cursor == nil || want.Failure != 0 || reply.Failure != 0 {
+	if want := model.Query(r.sent); r.pages == nil || want.Failure != 0 || reply.Failure != 0 {
 		r.compare("read", r.sent, reply, want)
-		if r.cursor == nil || reply.Failure != etcdpb.Failure_COMPACTED || !r.cursor.Restart() {
-			return true
-		}
-		r.want = nil
-		r.count("ranges restarted", 1)
-	} else {
-		r.want = cmp.Or(r.want, model.Query(r.query).Op.GetResponseRange())
-		r.cursor.Add(reply.Revision, reply.Op.GetResponseRange(), reply.NextKey)
 	}
-	if r.cursor.Done() {
-		r.compare("range", r.query, r.cursor.Response(), r.want)
-	} else {
+	if r.pages != nil && r.addPage(model, &done.Result) {
 		r.run.InjectAfter(r.pause(r.Pause), r.Client, r.send)
 	}
 	return true
+}
+
+// addPage adds a page that was read from the state of a model, and reports whether the range needs
+// another.
+func (r *read) addPage(model *etcdmodel.Model, res *core.Result) (more bool) {
+	if !r.pages.Begun() {
+		r.want = model.Query(r.query).Op.GetResponseRange()
+	}
+	reply, keys, err := keyspace.DecodePage(res.Value)
+	mustSucceed(err)
+	failure, err := r.pages.Add(reply, keys, res.Index)
+	mustSucceed(err)
+	switch {
+	case failure == etcdpb.Failure_FUTURE_REVISION && r.pages.Begun():
+		r.violate("range", "a page of {%v} was read from a replica that is behind the first page", r.query)
+	case failure != etcdpb.Failure_SUCCESS:
+	case r.pages.Done():
+		got, err := r.pages.Response().Decode()
+		mustSucceed(err)
+		r.compare("range", r.query, got, r.want)
+	case !r.pages.Begun():
+		r.count("ranges restarted", 1)
+		return true
+	default:
+		return true
+	}
+	return false
 }
 
 // Abandon implements workload.Call.

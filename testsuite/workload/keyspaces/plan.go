@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
@@ -24,10 +25,12 @@ type Call struct {
 	Pause time.Duration `json:"pause,omitempty"`
 }
 
-// The values of Call.Op. All but the first four concern the client's watch stream.
+// The values of Call.Op. All but the first five concern the client's watch stream.
 const (
 	Write = "write"
 	Read  = "read"
+	// Count is a read of a range that counts more keys than it returns.
+	Count = "count"
 	// Drop is the write that empties a keyspace.
 	Drop = "drop"
 	// Set is the write that changes the quota or the retention time.
@@ -103,11 +106,29 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 			calls = append(calls, Call{At: max(0, min((from+length).Round(time.Microsecond), p.HealAt)), Client: 1, Keyspace: names[0], Op: Drop})
 		}
 	}
-	w.Add(p, append(calls, drawSettings(s, calls)...)...)
+	w.Add(p, slices.Concat(calls, drawSettings(s, calls), drawCounts(p, calls))...)
 	// Few upgrades would otherwise start at a level that has keyspaces.
 	if p.Upgrade != nil && s.IntN(2) == 0 {
 		p.Upgrade.From = feature.LevelKeyspaces
 	}
+}
+
+// drawCounts returns counts at the times of some of the calls. Replicas only remember what long
+// queries have counted, so it also makes most queries long ones.
+func drawCounts(p *plan.Plan, calls []Call) (counts []Call) {
+	s := netsim.NewStream(p.Seed, "plan/keyspace-counts")
+	if s.IntN(2) == 0 {
+		return nil
+	}
+	p.Limits = p.Limits.WithDrawn(s, limit.PagePairs)
+	if s.IntN(3) == 0 {
+		p.Limits = p.Limits.WithDrawn(s, limit.KeyCountBytes)
+	}
+	for range len(calls) / 3 {
+		c := plan.Pick(s, calls...)
+		counts = append(counts, Call{At: c.At, Client: c.Client, Keyspace: c.Keyspace, Op: Count, Seed: s.Uint32(), Pause: c.Pause})
+	}
+	return counts
 }
 
 // drawSettings returns changes of the settings, at the times of some of the calls.
@@ -124,7 +145,7 @@ func (w definition) Validate(p *plan.Plan) error {
 		switch err := keyspace.CheckName(c.Keyspace); {
 		case err != nil:
 			return w.Errorf(i, "%w", err)
-		case c.Op != Write && c.Op != Read && c.Op != Drop && c.Op != Set && !slices.Contains(streamOps, c.Op):
+		case c.Op != Write && c.Op != Read && c.Op != Count && c.Op != Drop && c.Op != Set && !slices.Contains(streamOps, c.Op):
 			return w.Errorf(i, "unknown op %q", c.Op)
 		case c.Pause < 0:
 			return w.Errorf(i, "pause must not be negative")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"google.golang.org/protobuf/proto"
 
@@ -63,7 +64,8 @@ func (t *Trial) op(number int) core.Op {
 	case keyspacePuts:
 		return keyspaceOp(core.KeyspaceWrite, &etcdpb.Command{Op: keyspacePut(key, value)})
 	case keyspaceRanges:
-		page := &etcdpb.RangeRequest{Key: []byte("stored/"), RangeEnd: []byte("stored0"), Limit: 2}
+		// No key passes the filter, so the range has to examine all of them.
+		page := &etcdpb.RangeRequest{Key: []byte("stored/"), RangeEnd: []byte("stored0"), MinModRevision: math.MaxInt64}
 		return keyspaceOp(core.KeyspaceRead, &etcdpb.Query{Page: page})
 	}
 	return core.Op{Kind: core.Put, Key: key, Value: value}

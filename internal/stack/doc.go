@@ -1,0 +1,2 @@
+// Package stack saves new goroutines the cost of growing their stacks step by step.
+package stack
