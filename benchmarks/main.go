@@ -73,11 +73,16 @@ func run(ctx context.Context, args []string) (err error) {
 	defer remove()
 	all := stores.All
 	if o.Command == measure.Redis {
-		server, err := stores.FindRedis(ctx, dir)
+		server, err := stores.Find(ctx, dir, "redis-server", "redis-server")
 		if err != nil {
 			return err
 		}
 		all = func(program string) []measure.Store { return stores.ForRedisClients(program, server) }
+	}
+	if o.Command == measure.APIServer {
+		if o.APIServer, err = stores.Find(ctx, dir, "kube-apiserver", "kubernetes-server=1.34"); err != nil {
+			return err
+		}
 	}
 	program := o.Holdfast
 	if program == "" {

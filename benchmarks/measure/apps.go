@@ -27,7 +27,7 @@ type AppClient interface {
 // Contender waits for a distributed lock, and releases it as soon as it holds it.
 type Contender func(ctx context.Context, name string) error
 
-// app is a workload of the command apps.
+// app is a workload of a command in appsOf.
 type app struct {
 	// name is what --workloads calls the workload, and label is its row in the table.
 	name, label string
@@ -38,7 +38,10 @@ type app struct {
 
 type appFunc func(ctx context.Context, r *appRun) (map[string]float64, error)
 
-// allApps are the workloads, in the order in which they run. Memory is measured before the large
+// appsOf has the workloads of the commands that print a row for each workload.
+var appsOf = map[string][]app{Apps: allApps, Kube: kubeApps, APIServer: apiServerApps}
+
+// allApps are those of apps, in the order in which they run. Memory is measured before the large
 // values are written, and the long queues come last because stores take time to clear them.
 var allApps = []app{
 	{"put", "puts", opsPerSecond, plain(put)},
@@ -69,19 +72,19 @@ func (a app) selects(word string) bool {
 	return a.name == word || strings.HasPrefix(a.name, word+"-")
 }
 
-// appNamed returns the workload with a name.
-func appNamed(name string) (app, bool) {
-	i := slices.IndexFunc(allApps, func(a app) bool { return a.name == name })
+// app returns the workload that the result is of.
+func (r Result) app() (app, bool) {
+	i := slices.IndexFunc(appsOf[r.Measured], func(a app) bool { return a.name == r.Workload })
 	if i < 0 {
 		return app{}, false
 	}
-	return allApps[i], true
+	return appsOf[r.Measured][i], true
 }
 
 // appWord validates a word of --workloads.
-func appWord(word string) (string, error) {
+func (o *Options) appWord(word string) (string, error) {
 	var names []string
-	for _, a := range allApps {
+	for _, a := range appsOf[o.Command] {
 		if a.selects(word) {
 			return word, nil
 		}
@@ -98,6 +101,9 @@ type appRun struct {
 	client AppClient
 	// hasKeys and hasServices are set once the data of some workloads has been written.
 	hasKeys, hasServices bool
+	// kubeRun and apiServer are nil until a workload needs them.
+	kubeRun   *kubeRun
+	apiServer *apiServer
 }
 
 // apps measures the workloads that the options select, or all of them.
@@ -111,7 +117,8 @@ func apps(ctx context.Context, c *cluster, o Options, report func(Result)) error
 	if r.client, ok = client.(AppClient); !ok {
 		return fmt.Errorf("%s has no lists, locks or transactions here", c.store.Name)
 	}
-	for _, a := range allApps {
+	defer func() { r.apiServer.stop() }()
+	for _, a := range appsOf[o.Command] {
 		if len(o.Workloads) > 0 && !slices.ContainsFunc(o.Workloads, a.selects) {
 			continue
 		}
@@ -119,15 +126,19 @@ func apps(ctx context.Context, c *cluster, o Options, report func(Result)) error
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.name, err)
 		}
-		report(Result{Measured: Apps, Workload: a.name, Keys: o.Keys[0], Clients: o.Clients[0], Values: values})
+		report(Result{Measured: o.Command, Workload: a.name, Keys: o.Keys[0], Clients: o.Clients[0], Values: values})
 	}
 	return nil
 }
 
-// appRows returns the table of the command apps: a row for each workload, and columns for each
+// appRows returns the table of a command in appsOf: a row for each workload, and columns for each
 // store. The ratios are the reference's figure divided by the other store's.
 func appRows(results []Result) [][]string {
 	stores := groupBy(results, Result.row)
+	reference := reference
+	if results[0].Measured != Apps {
+		reference = etcdPort
+	}
 	head := []string{"operations/s, unless stated"}
 	for _, store := range stores {
 		head = append(head, store.name)
@@ -140,7 +151,7 @@ func appRows(results []Result) [][]string {
 	}
 	rows := [][]string{head}
 	for _, workload := range groupBy(results, func(r Result) string { return r.Workload }) {
-		a, _ := appNamed(workload.name)
+		a, _ := workload.results[0].app()
 		of := func(store string) []Result {
 			return slices.DeleteFunc(slices.Clone(workload.results), func(r Result) bool { return r.row() != store })
 		}

@@ -60,6 +60,11 @@ func (c *cluster) figures(ctx context.Context, atOnce int, d time.Duration, loop
 	if err != nil {
 		return nil, err
 	}
+	return figuresOf(begin, end, latencies, atOnce), nil
+}
+
+// figuresOf returns the figures of the steps with these latencies, which are in ascending order.
+func figuresOf(begin, end usage, latencies []time.Duration, atOnce int) map[string]float64 {
 	ops, seconds := float64(len(latencies)*atOnce), end.at.Sub(begin.at).Seconds()
 	server, client := end.serverCPU-begin.serverCPU, end.clientCPU-begin.clientCPU
 	values := map[string]float64{
@@ -73,7 +78,7 @@ func (c *cluster) figures(ctx context.Context, atOnce int, d time.Duration, loop
 	if begin.flushes >= 0 {
 		values[flushesPerOp] = (end.flushes - begin.flushes) / ops
 	}
-	return values, nil
+	return values
 }
 
 func millis(d time.Duration) float64 { return d.Seconds() * 1000 }

@@ -54,6 +54,11 @@ func distribute(ctx context.Context, clients []Client, workers, n int, do func(c
 
 // fill writes the keys with the numbers from to to-1.
 func fill(ctx context.Context, clients []Client, from, to, valueSize int) error {
+	return fillWith(ctx, clients, from, to, valueSize, Key)
+}
+
+// fillWith is fill with other names for the keys.
+func fillWith(ctx context.Context, clients []Client, from, to, valueSize int, key func(int) string) error {
 	batch := max(1, min(maxBatch, maxBatchBytes/(keySize+valueSize)))
 	batches := (to - from + batch - 1) / batch
 	return distribute(ctx, clients, fillers, batches, func(ctx context.Context, n int, c Client) error {
@@ -62,7 +67,7 @@ func fill(ctx context.Context, clients []Client, from, to, valueSize int) error 
 		for i := first; i < min(first+batch, to); i++ {
 			value := make([]byte, valueSize)
 			_, _ = values.Read(value)
-			pairs = append(pairs, Pair{Key(i), value})
+			pairs = append(pairs, Pair{key(i), value})
 		}
 		if err := putAll(ctx, c, pairs); err != nil {
 			return fmt.Errorf("writing keys: %w", err)

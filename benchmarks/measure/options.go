@@ -15,17 +15,19 @@ import (
 
 // Commands.
 const (
-	Compare  = "compare"
-	Apps     = "apps"
-	Failover = "failover"
-	Overload = "overload"
-	Growth   = "growth"
-	Size     = "size"
-	Backup   = "backup"
-	Watch    = "watch"
-	Txn      = "txn"
-	Redis    = "redis"
-	Table    = "table"
+	Compare   = "compare"
+	Apps      = "apps"
+	Kube      = "kube"
+	APIServer = "apiserver"
+	Failover  = "failover"
+	Overload  = "overload"
+	Growth    = "growth"
+	Size      = "size"
+	Backup    = "backup"
+	Watch     = "watch"
+	Txn       = "txn"
+	Redis     = "redis"
+	Table     = "table"
 )
 
 // Options are what the command line asks for.
@@ -33,7 +35,7 @@ type Options struct {
 	Command string
 	// Stores are the names of the stores to measure.
 	Stores []string
-	// Workloads select the workloads of Apps. If there are none, all are measured.
+	// Workloads select the workloads of Apps, Kube and APIServer. If there are none, all are measured.
 	Workloads []string
 	Rounds    int
 	// Clients are the numbers of operations in progress to measure with.
@@ -54,6 +56,8 @@ type Options struct {
 	Holdfast string
 	// Baseline is the path of another version of the program, "" for none.
 	Baseline string
+	// APIServer is the path of kube-apiserver, for the command of that name.
+	APIServer string
 	// Files are the arguments of Table.
 	Files []string
 }
@@ -69,6 +73,8 @@ const usageText = `Measures Holdfast beside other stores on this machine.
 
   go run . [FLAGS]            throughput, and what an operation costs
   go run . apps [FLAGS]       lists, watches, locks, transactions and expiry, beside puts and gets
+  go run . kube [FLAGS]       the requests that Kubernetes sends to etcd
+  go run . apiserver [FLAGS]  how fast a real kube-apiserver starts, and updates objects
   go run . failover [FLAGS]   time from a kill -9 until every key can be written again
   go run . overload [FLAGS]   puts that meet their deadlines at three times the peak rate
   go run . growth [FLAGS]     memory, disk, restart and throughput with more and more keys
@@ -91,12 +97,18 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Rounds, o.Clients = 3, []int{64, 256}
 	case Apps:
 		o.Rounds, o.Clients, o.Stores = 3, []int{256}, []string{reference, "etcd"}
+	case Kube:
+		o.Rounds, o.Clients, o.Keys, o.Stores = 3, []int{0}, []int{30_000}, []string{etcdPort, "etcd"}
+		stores = o.Stores
+	case APIServer:
+		o.Rounds, o.Clients, o.Keys, o.Stores = 1, []int{32}, []int{50_000}, []string{etcdPort, "etcd"}
+		stores = o.Stores
 	case Failover:
 		o.Rounds = 10
 	case Overload:
 		o.Rounds = 3
 		o.Clients = []int{32}
-		o.Stores = []string{reference, "holdfast-etcd", "etcd"}
+		o.Stores = []string{reference, etcdPort, "etcd"}
 		stores = append([]string{"holdfast-1", "holdfast-grpc"}, o.Stores...)
 	case Growth:
 		o.Rounds, o.Clients, o.Keys = 1, []int{256}, []int{100_000, 1_000_000}
@@ -118,7 +130,7 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Files = args
 		return o, nil
 	default:
-		return o, fmt.Errorf("there is no command %q: use apps, failover, overload, growth, size, backup, watch, txn, redis, table, or none to compare throughput", o.Command)
+		return o, fmt.Errorf("there is no command %q: use apps, kube, apiserver, failover, overload, growth, size, backup, watch, txn, redis, table, or none to compare throughput", o.Command)
 	}
 	f := o.flags(stores)
 	f.SetOutput(io.Discard) // errors are printed once, by the caller
@@ -146,6 +158,10 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	f.Func("stores", "which `STORES` (default "+strings.Join(o.Stores, ",")+")", list(&o.Stores, oneOf(stores)))
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often each store has its turn")
 	valueSize := 256
+	onlyEtcdAPI := o.Command == Kube || o.Command == APIServer
+	if onlyEtcdAPI {
+		valueSize = 2048
+	}
 	if o.Command == Overload {
 		valueSize = 8192
 		f.StringVar(&o.Bandwidth, "bandwidth", "10Mbit", "`LIMIT` for each direction between two servers")
@@ -155,7 +171,7 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	f.StringVar(&o.JSON, "json", "", "`FILE` to which all results are written, one JSON object in each line")
 	f.StringVar(&o.Dir, "dir", "/var/tmp", "`DIRECTORY` for temporary data, on the disk to measure")
 	f.StringVar(&o.Holdfast, "holdfast", "", "`PROGRAM` to measure (default: built from this checkout)")
-	if o.Command != Redis {
+	if o.Command != Redis && !onlyEtcdAPI {
 		f.StringVar(&o.Baseline, "baseline", "", "`PROGRAM` of another version to measure too; it is an error if it needs clearly less CPU time")
 	}
 	if o.Command == Failover {
@@ -168,16 +184,16 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	if o.Command == Size {
 		duration, warming = 5*time.Second, "after a twentieth of it"
 	}
-	if o.Command == Backup {
+	if o.Command == Backup || o.Command == APIServer {
 		duration = 10 * time.Second
 	}
 	if o.Command == Overload {
 		duration = 10 * time.Second
 		warming = "after a few seconds"
 	}
-	if o.Command == Apps {
+	if appsOf[o.Command] != nil {
 		warming = "after a short time"
-		f.Func("workloads", "which `WORKLOADS`, such as list-32, or watch for all that begin with watch- (default all)", list(&o.Workloads, appWord))
+		f.Func("workloads", "which `WORKLOADS`, by their names or by the part before the hyphen (default all)", list(&o.Workloads, o.appWord))
 	}
 	f.DurationVar(&o.Duration, "duration", duration, "of each measurement, "+warming+" to warm up")
 	keys, clients := "number of `KEYS`", "`CLIENTS` that wait for a response at the same time"
@@ -188,7 +204,9 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 		clients = "numbers of " + clients
 	}
 	f.Func("keys", keys+" (default "+join(o.Keys)+")", list(&o.Keys, positive))
-	f.Func("clients", clients+" (default "+join(o.Clients)+")", list(&o.Clients, positive))
+	if o.Command != Kube { // Each of its workloads has its own number.
+		f.Func("clients", clients+" (default "+join(o.Clients)+")", list(&o.Clients, positive))
+	}
 	return f
 }
 

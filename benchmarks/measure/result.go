@@ -15,10 +15,10 @@ type Result struct {
 	Round string `json:"round"`
 	// Store is the name of the store.
 	Store string `json:"store"`
-	// Measured is put, get, pipelinedPut, pipelinedGet, limiterOnOne, limiterOnAll, apps, failover,
-	// overload, growth, size, backup, watch or txn.
+	// Measured is put, get, pipelinedPut, pipelinedGet, limiterOnOne, limiterOnAll, apps, kube,
+	// apiserver, failover, overload, growth, size, backup, watch or txn.
 	Measured string `json:"measured"`
-	// Workload is the name of the workload if Measured is apps.
+	// Workload is the name of the workload if Measured is apps, kube or apiserver.
 	Workload string `json:"workload,omitempty"`
 	// Keys and Clients are 0 where they do not matter.
 	Keys      int `json:"keys,omitempty"`

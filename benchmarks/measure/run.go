@@ -13,7 +13,7 @@ type turn func(ctx context.Context, c *cluster, o Options, report func(Result)) 
 
 var turns = map[string]turn{
 	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Backup: backup,
-	Watch: watch, Txn: compare, Redis: redis, Overload: overload,
+	Watch: watch, Txn: compare, Redis: redis, Overload: overload, Kube: apps, APIServer: apps,
 }
 
 // redis measures pipelines, and then a rate limiter.

@@ -13,6 +13,9 @@ import (
 // reference is the store that the others are compared with.
 const reference = "holdfast"
 
+// etcdPort replaces reference where only etcd's API is measured.
+const etcdPort = "holdfast-etcd"
+
 // column shows one figure of each store.
 type column struct {
 	head string
@@ -143,7 +146,7 @@ func Tables(results []Result) string {
 	var out strings.Builder
 	for _, table := range groupBy(results, Result.title) {
 		rows := storeRows
-		if table.results[0].Measured == Apps {
+		if appsOf[table.results[0].Measured] != nil {
 			rows = appRows
 		}
 		fmt.Fprintf(&out, "\n%s:\n\n", table.name)
@@ -173,7 +176,7 @@ func storeRows(results []Result) [][]string {
 // mainColumn returns the column of the result's main figure, which is empty if the measurement is
 // unknown.
 func (r Result) mainColumn() column {
-	if a, ok := appNamed(r.Workload); ok && r.Measured == Apps {
+	if a, ok := r.app(); ok {
 		return column{head: a.figure, value: a.figure}
 	}
 	if columns := columnsOf[r.Measured]; len(columns) > 0 {

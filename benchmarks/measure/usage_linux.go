@@ -32,11 +32,16 @@ func readUsage(servers []*process, dir string) usage {
 }
 
 // residentMB is the resident memory of the largest server.
-func residentMB(servers []*process) float64 {
+func residentMB(servers []*process) float64 { return largestMB(servers, "VmRSS") }
+
+// peakResidentMB is the most resident memory that a server has had.
+func peakResidentMB(servers []*process) float64 { return largestMB(servers, "VmHWM") }
+
+func largestMB(servers []*process, field string) float64 {
 	largest := 0.0
 	for _, s := range servers {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-		_, resident, _ := strings.Cut(string(status), "\nVmRSS:")
+		_, resident, _ := strings.Cut(string(status), "\n"+field+":")
 		largest = max(largest, sum(strings.Fields(resident), 0)*1024/1e6)
 	}
 	return largest

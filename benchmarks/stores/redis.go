@@ -2,14 +2,11 @@ package stores
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,19 +17,6 @@ import (
 
 // replicaTimeout is how long WAIT waits for replicas, in milliseconds.
 const replicaTimeout = "5000"
-
-// FindRedis returns the path of redis-server. It installs it in dir if there is none.
-func FindRedis(ctx context.Context, dir string) (string, error) {
-	if path, err := exec.LookPath("redis-server"); err == nil {
-		return path, nil
-	}
-	dir = filepath.Join(dir, "redis")
-	out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge", "redis-server").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("there is no redis-server: install it, such as with Debian's package redis-server; micromamba could not do it: %w\n%s", err, bytes.TrimSpace(out))
-	}
-	return filepath.Join(dir, "bin", "redis-server"), nil
-}
 
 // ForRedisClients are Holdfast and Redis, both with a client for Redis. program and server are the
 // paths of the programs holdfast and redis-server.
