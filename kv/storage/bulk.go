@@ -45,8 +45,7 @@ func getEach(r pebble.Reader, keys [][]byte, fn func(i int, value []byte)) error
 
 func seekEach(it *pebble.Iterator, keys [][]byte, fn func(i int, value []byte)) error {
 	for i, key := range keys {
-		// With Pebble's default comparer, the prefix of a key is the whole key.
-		if !it.SeekPrefixGE(key) {
+		if !seekKey(it, key) {
 			if err := it.Error(); err != nil {
 				return err
 			}
@@ -59,4 +58,14 @@ func seekEach(it *pebble.Iterator, keys [][]byte, fn func(i int, value []byte)) 
 		fn(i, value)
 	}
 	return nil
+}
+
+// seekKey reports whether a key exists. With Pebble's default comparer, the prefix of a key is the
+// whole key.
+func seekKey(it *pebble.Iterator, key []byte) bool {
+	if len(key) == 0 {
+		// An empty prefix matches any key, and makes the next prefix seek miss deletions.
+		return it.SeekGE(key) && len(it.Key()) == 0
+	}
+	return it.SeekPrefixGE(key)
 }

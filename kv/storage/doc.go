@@ -20,7 +20,8 @@
 // with nothing to flush is free.
 //
 // Small batches are collected in a buffer, where Get finds them, and are written to Pebble together
-// (buffer.go). Scan, Snapshot and Flush drain the buffer first, so they may block like a write.
+// (buffer.go). GetEach, Scan, Snapshot and Flush drain the buffer first, so they may block like a
+// write.
 //
 // An open engine snapshot blocks neither flushes nor compactions, but retains the data that they
 // would drop. Reading a snapshot in pieces, with a separate Scan for each, costs one seek per piece

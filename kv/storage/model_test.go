@@ -61,8 +61,27 @@ func drawBatch(t *rapid.T, b env.Batch, m *model) {
 	m.states = append(m.states, maps.Clone(m.now))
 }
 
+// requireValues looks up the keys in bulk, together with neighbors that may not exist.
+func requireValues(t require.TestingT, want map[string]string, r env.Reader) {
+	var keys [][]byte
+	for key := range want {
+		keys = append(keys, []byte(key[:len(key)/2]), []byte(key), []byte(key+"\x00"))
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	got := map[string]string{}
+	require.NoError(t, env.GetEach(r, keys, func(i int, value []byte) { got[string(keys[i])] = string(value) }))
+	for _, key := range keys {
+		value, exists := want[string(key)]
+		read, found := got[string(key)]
+		if found != exists || read != value {
+			require.Failf(t, "wrong value", "key %q: want %q (%v), got %q (%v)", key, value, exists, read, found)
+		}
+	}
+}
+
 func requireState(t require.TestingT, want map[string]string, r env.Reader) {
 	keys := slices.Sorted(maps.Keys(want))
+	requireValues(t, want, r)
 	i := 0
 	require.NoError(t, r.Scan(nil, []byte{0xff}, func(k, v []byte) bool {
 		require.Less(t, i, len(keys))

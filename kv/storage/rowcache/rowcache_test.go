@@ -36,6 +36,11 @@ func TestEveryHitIsTheNewestRow(t *testing.T) {
 			i, key := r.IntN(len(views)), fmt.Sprint("k", r.IntN(40))
 			want, exists := models[i][key]
 			switch n := r.IntN(100); {
+			case n < 15:
+				views[i].Lend([]byte(key), func(value []byte) {
+					require.True(t, exists)
+					require.Equal(t, want.value, string(value))
+				})
 			case n < 45:
 				if v, value, found := views[i].Get([]byte(key)); found {
 					require.True(t, exists)
@@ -80,7 +85,7 @@ func TestRowsStayWhileThereIsRoom(t *testing.T) {
 	require.False(t, found)
 	missing := 0
 	for i := range rows {
-		if _, _, found := v.Get(key(i)); !found {
+		if !v.Lend(key(i), func([]byte) {}) {
 			missing++
 		}
 	}
