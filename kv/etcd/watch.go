@@ -144,7 +144,9 @@ func (w *watcher) handle(req *etcdpb.WatchRequest, current func() (reply, error)
 // step does the stream's next piece of work. If there may be more, it signals w.work, so that the
 // requests of the client get their turn in between.
 func (w *watcher) step(ctx context.Context) error {
-	for busy := true; busy; {
+	// A turn of the stream's loop costs about as much as a small response.
+	const responsesPerStep = 16
+	for n, busy := 0, false; busy || n < responsesPerStep; n++ {
 		var (
 			resp  *etcdpb.WatchResponse
 			query *etcdpb.Query
@@ -161,6 +163,7 @@ func (w *watcher) step(ctx context.Context) error {
 			return errOverloaded
 		case query != nil:
 			err = w.catchUp(ctx, query)
+			n = responsesPerStep
 		case resp == nil:
 			w.fanOut = fanOut{} // An idle stream holds no events.
 			return nil

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -29,7 +30,9 @@ const (
 // replyRoom is enough for the other fields of most replies, so that adding them copies nothing.
 const replyRoom = 256
 
-// All fields have numbers below 16, so that a tag takes one byte.
+// tagOf returns the tag of a field. It takes one byte, because all numbers are below 16.
+func tagOf(field protowire.Number, kind protowire.Type) byte { return byte(field)<<3 | byte(kind) }
+
 func sizeOfBytes(length int) int { return 1 + protowire.SizeBytes(length) }
 
 func sizeOfNumber(n int64) int {
@@ -41,14 +44,14 @@ func sizeOfNumber(n int64) int {
 
 // appendLength begins a field that has bytes or a message.
 func appendLength(dst []byte, field protowire.Number, length int) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.BytesType), uint64(length))
+	return binary.AppendUvarint(append(dst, tagOf(field, protowire.BytesType)), uint64(length))
 }
 
 func appendNumber(dst []byte, field protowire.Number, n int64) []byte {
 	if n == 0 {
 		return dst
 	}
-	return protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.VarintType), uint64(n))
+	return binary.AppendUvarint(append(dst, tagOf(field, protowire.VarintType)), uint64(n))
 }
 
 // encodedSize returns the size of the version as an etcdpb.KeyValue.
@@ -120,7 +123,7 @@ func (e EncodedKeys) first(limit int64) (keys EncodedKeys, n int64) {
 // consumeMessage returns the message in the given field at the beginning of b, and the length of
 // the field, which is negative if b begins with something else.
 func consumeMessage(b []byte, field protowire.Number) (message []byte, length int) {
-	if len(b) == 0 || uint64(b[0]) != protowire.EncodeTag(field, protowire.BytesType) {
+	if len(b) == 0 || b[0] != tagOf(field, protowire.BytesType) {
 		return nil, -1
 	}
 	message, length = protowire.ConsumeBytes(b[1:])

@@ -119,10 +119,17 @@ func (h *head) exists() bool { return h.version != 0 }
 
 func (h *head) encode() []byte { return appendNumbers(make([]byte, 0, 32), h.fields()) }
 
+// decodeHead needs no reader, because a range calls it for each key.
 func decodeHead(value []byte) (h head, ok bool) {
-	r := canon.NewReader(value)
-	readNumbers(&r, h.fields())
-	return h, r.Done() == nil
+	for _, field := range h.fields() {
+		n, length := binary.Uvarint(value)
+		if length <= 0 {
+			return head{}, false
+		}
+		*field = int64(n)
+		value = value[length:]
+	}
+	return h, len(value) == 0
 }
 
 // keyValue returns the key as clients see it.
