@@ -1,6 +1,7 @@
 package keyspace_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -199,11 +200,25 @@ func (r *modelRun) query(k modelSpace, q *etcdpb.Query) *etcdpb.Reply {
 	return r.decode(encoded, err)
 }
 
-// checkQuery checks a query. The keyspace changes between the pages of a range, which are read from
-// frozen copies.
+// queryFrozen returns the encoded reply of a frozen copy, which is queried after a further step.
+func (r *modelRun) queryFrozen(k modelSpace, q *etcdpb.Query) []byte {
+	r.endBatch()
+	snapshot, err := r.engine.Snapshot()
+	require.NoError(r.t, err)
+	frozen, now := r.set.Freeze(k.name, 1+r.IntN(2)), r.now
+	r.step()
+	encoded, _, err := frozen.QueryFrom(snapshot, k.name, r.encode(q), now)
+	require.NoError(r.t, errors.Join(err, snapshot.Close()))
+	require.LessOrEqual(r.t, r.set.MeasureCounts(), r.countBytes)
+	return encoded
+}
+
+// checkQuery checks a query. The keyspace changes between the pages of a range.
 func (r *modelRun) checkQuery(k modelSpace, q *etcdpb.Query) {
 	if q.Page == nil {
-		r.requireEqual(q, k.Model.Query(q), r.query(k, q))
+		want := k.Model.Query(q)
+		r.requireEqual(q, want, r.query(k, q))
+		r.requireEqual(q, want, r.decode(r.queryFrozen(k, q), nil))
 		return
 	}
 	var want *etcdpb.Reply
@@ -214,13 +229,10 @@ func (r *modelRun) checkQuery(k modelSpace, q *etcdpb.Query) {
 		}
 		page := &etcdpb.Query{PageSize: q.PageSize}
 		page.Page, _ = read.Next()
-		r.endBatch()
-		encoded, _, err := r.set.Freeze(k.name, 1+r.IntN(2)).QueryFrom(r.engine, k.name, r.encode(page), r.now)
+		expected := k.Model.Query(page)
+		reply, keys, err := keyspace.DecodePage(r.queryFrozen(k, page))
 		require.NoError(r.t, err)
-		require.LessOrEqual(r.t, r.set.MeasureCounts(), r.countBytes)
-		reply, keys, err := keyspace.DecodePage(encoded)
-		require.NoError(r.t, err)
-		if expected := k.Model.Query(page); reply.Failure != 0 || expected.Failure != 0 {
+		if reply.Failure != 0 || expected.Failure != 0 {
 			r.requireEqual(page, expected, reply)
 		}
 		failure, err := read.Add(reply, keys, 1)
@@ -228,7 +240,6 @@ func (r *modelRun) checkQuery(k modelSpace, q *etcdpb.Query) {
 		if failure != 0 {
 			return
 		}
-		r.step()
 	}
 	got, err := read.Response().Decode()
 	require.NoError(r.t, err)

@@ -5,7 +5,6 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [etcd/range]
-plan: PORT-03
 edits:
   - package: kv/keyspace
     func: RangeRead.mayRestart

@@ -1,0 +1,14 @@
+id: READ-27
+title: a new leader grants a follower's request before it has committed an entry of its own term
+origin: own
+source: "package raft, RAFT-10"
+oracles: [core-invariant, read-index, linearizability]
+seeds: 10000
+specification:
+  class: covered
+  rule: GrantReadIndex/current-term
+edits:
+  - package: raft
+    func: Raft.onReadIndex
+    old: 'r.committedInTerm() &&'
+    new: 'r.commit > 0 &&'
