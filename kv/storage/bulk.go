@@ -64,8 +64,9 @@ func seekEach(it *pebble.Iterator, keys [][]byte, fn func(i int, value []byte)) 
 // whole key.
 func seekKey(it *pebble.Iterator, key []byte) bool {
 	if len(key) == 0 {
-		// An empty prefix matches any key, and makes the next prefix seek miss deletions.
-		return it.SeekGE(key) && len(it.Key()) == 0
+		// Pebble does not expect a seek for the empty key: as a prefix it matches any key, and the
+		// checks that the race detector enables read its first byte.
+		return it.First() && len(it.Key()) == 0
 	}
 	return it.SeekPrefixGE(key)
 }
