@@ -184,16 +184,13 @@ func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 // another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
 	due := min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
-	if len(f.followerReads.timed) > 0 {
-		due = min(due, f.followerReads.expire(now))
-	}
 	if f.waiting() > 0 || f.writes.newest != nil || f.txns.newest != nil || f.reads.newest != nil || f.staleReads.newest != nil {
 		for _, b := range f.backlogs() {
 			due = min(due, b.endTurn(now))
 		}
 	}
-	if len(f.keyspaceWaits.reads) > 0 {
-		return min(due, f.keyspaceWaits.due(now))
+	if len(f.keyspaceWaits.reads) > 0 || len(f.followerReads.timed) > 0 {
+		return min(due, f.keyspaceWaits.due(now), f.followerReads.expire(now))
 	}
 	return due
 }
