@@ -252,6 +252,9 @@ func number(v float64) string {
 		unit := math.Pow(10, math.Floor(math.Log10(v))-2)
 		return thousands(int(math.Round(v/unit) * unit))
 	}
+	if v > 0 && v < 0.01 { // Two decimals would show the rate of a very long list as 0.
+		return strconv.FormatFloat(v, 'f', 1-int(math.Floor(math.Log10(v))), 64)
+	}
 	decimals := 2
 	for limit := 10.0; v >= limit && decimals > 0; limit *= 10 {
 		decimals--

@@ -28,6 +28,14 @@ func TestQuantilesAreMeasuredValues(t *testing.T) {
 	}
 }
 
+func TestSmallNumbersAreNotShownAsZero(t *testing.T) {
+	for v, want := range map[float64]string{0: "0.00", 0.00238: "0.0024", 0.0009: "0.00090", 0.5: "0.50", 12345: "12,300"} {
+		if got := number(v); got != want {
+			t.Errorf("%v is shown as %s, want %s", v, got, want)
+		}
+	}
+}
+
 func rate(round, store string, perSecond float64) Result {
 	return Result{
 		Round: round, Store: store, Measured: put, Keys: 100_000, Clients: 64, ValueSize: 256,

@@ -15,7 +15,7 @@ func Find(ctx context.Context, dir, program, condaPackage string) (string, error
 		return path, nil
 	}
 	dir = filepath.Join(dir, program)
-	out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge", condaPackage).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--override-channels", "--channel", "conda-forge", condaPackage).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("there is no %s: install it; micromamba could not install the package %s: %w\n%s", program, condaPackage, err, bytes.TrimSpace(out))
 	}
