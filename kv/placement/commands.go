@@ -17,6 +17,9 @@ func refused(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
 }
 
+// requested is the reason in the notes of an operator's commands.
+const requested = "an operator requested it"
+
 // Each command returns a transaction based on the given State. Commands are declarative: if the
 // State is already as requested, the Txn is empty. A transaction whose condition fails has changed
 // nothing, and the caller should read the State again and retry the command.
@@ -33,7 +36,7 @@ func Bootstrap(s *State, c Cluster, initial []Node) (Txn, error) {
 		c.Level, c.KeyTags = s.Cluster.Level, s.Cluster.KeyTags
 		c.Version = s.Cluster.Version
 		if c != s.Cluster {
-			return Txn{}, refused("the cluster exists, with %d partitions, %d replicas and name %q; these never change",
+			return Txn{}, refused("the cluster exists, with %d partitions, %d replicas and name %q",
 				s.Cluster.Partitions, s.Cluster.Replicas, s.Cluster.Name)
 		}
 		return Txn{}, nil
@@ -100,7 +103,7 @@ func Join(s *State, n Node, rejoin bool, there Evidence) (Txn, error) {
 	}
 	next := *old
 	next.Address = n.Address
-	note := fmt.Sprintf("node %d serves at %s", n.ID, n.Address)
+	note := fmt.Sprintf("node %d gets the address %s: it reports from there", n.ID, n.Address)
 	switch {
 	case old.State == Removed:
 		return Txn{}, refused("node %d was removed, and ids are never used again: join under another id, with an empty data directory", n.ID)
@@ -112,7 +115,7 @@ func Join(s *State, n Node, rejoin bool, there Evidence) (Txn, error) {
 		return Txn{}, refused("node %d still answers from its previous data directory: stop that process first", n.ID)
 	default:
 		next.Store = n.Store
-		note = fmt.Sprintf("node %d lost its data and rejoins", n.ID)
+		note = fmt.Sprintf("node %d rejoins with a new data directory: it lost its data", n.ID)
 	}
 	return s.changeNode(old, next, note)
 }
@@ -127,7 +130,7 @@ func (s *State) joinNew(n Node) (Txn, error) {
 		return Txn{}, refused("%d nodes have joined since the cluster was bootstrapped, the most there can be", len(s.Nodes))
 	}
 	t := s.change(s.Cluster)
-	t.putNode(n, fmt.Sprintf("node %d joins", n.ID))
+	t.putNode(n, fmt.Sprintf("node %d joins at %s: it was started as a new node", n.ID, n.Address))
 	return *t, nil
 }
 
@@ -167,7 +170,7 @@ func SetWeight(s *State, id uint64, weight uint32) (Txn, error) {
 	}
 	next := *n
 	next.Weight = weight
-	return s.changeNode(n, next, fmt.Sprintf("node %d has weight %d", id, weight))
+	return s.changeNode(n, next, fmt.Sprintf("node %d gets the weight %d: %s", id, weight, requested))
 }
 
 // SetZone changes the failure domain of a node. Errors: ErrRejected.
@@ -178,7 +181,7 @@ func SetZone(s *State, id uint64, zone string) (Txn, error) {
 	}
 	next := *n
 	next.Zone = zone
-	return s.changeNode(n, next, fmt.Sprintf("node %d is in zone %q", id, zone))
+	return s.changeNode(n, next, fmt.Sprintf("node %d is put into the zone %q: %s", id, zone, requested))
 }
 
 // Drain requests that all replicas of a node move to other nodes. A replica that no other node can
@@ -197,7 +200,14 @@ func Drain(s *State, id uint64, force bool) (Txn, error) {
 	}
 	next := *n
 	next.State, next.Forced = Draining, force || n.Forced
-	return s.changeNode(n, next, fmt.Sprintf("node %d is drained", id))
+	return s.changeNode(n, next, fmt.Sprintf("node %d is being drained%s: %s", id, byForce(next.Forced), requested))
+}
+
+func byForce(force bool) string {
+	if force {
+		return " by force"
+	}
+	return ""
 }
 
 func lastNode(id uint64) error {
@@ -212,7 +222,7 @@ func Undrain(s *State, id uint64) (Txn, error) {
 	}
 	next := *n
 	next.State, next.Forced = Up, false
-	return s.changeNode(n, next, fmt.Sprintf("node %d is no longer drained", id))
+	return s.changeNode(n, next, fmt.Sprintf("node %d is no longer drained: %s", id, requested))
 }
 
 // Remove removes a node permanently. The node must be drained and empty. With force it may be dead
@@ -244,7 +254,7 @@ func Remove(s *State, id uint64, force bool, about Evidence) (Txn, error) {
 	next := *n
 	next.State, next.Forced = Removed, false
 	next.Address, next.Zone = "", ""
-	return s.changeNode(n, next, fmt.Sprintf("node %d is removed", id))
+	return s.changeNode(n, next, fmt.Sprintf("node %d is removed%s: %s", id, byForce(force), requested))
 }
 
 // emptied returns why the node cannot be removed without force yet.
@@ -324,6 +334,6 @@ func RaiseLevel(s *State, level uint64, ready func(node, store uint64) bool) (Tx
 		return Txn{}, refused("%v", err)
 	}
 	t := s.change(next)
-	t.Notes = append(t.Notes, fmt.Sprintf("the cluster is raised to feature level %d", level))
+	t.Notes = append(t.Notes, fmt.Sprintf("the cluster is raised to feature level %d: all nodes support it", level))
 	return *t, nil
 }

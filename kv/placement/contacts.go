@@ -32,6 +32,21 @@ type contact struct {
 	flaps   int
 	trusted env.Instant
 	report  Report
+
+	// uninformed counts the successive outdated reports since the store was listed, and
+	// uninformedSince is the time of the first one.
+	uninformed      int
+	uninformedSince env.Instant
+	// complaint is the node's last one, which arrived at complained.
+	complaint  Complaint
+	complained env.Instant
+	// obstacle is as of the last Step. If it disables the node, disabled is since when, and expired
+	// is set after DeadAfter. givenUp is set while the node counts as dead because of it.
+	obstacle         Obstacle
+	disabled         env.Instant
+	expired, givenUp bool
+	// condition is what the last event said about the node.
+	condition condition
 }
 
 // silence returns the time since the last report, counting only while the driver was running.
@@ -58,6 +73,11 @@ func (d *Driver) Dead(now env.Instant, n *Node) bool { return d.status(now, n).d
 // probation is how long the node must report before it gets replicas again.
 func (d *Driver) probation(flaps int) time.Duration {
 	return d.cfg.FlapDamping << min(flaps-1, 6)
+}
+
+func (d *Driver) beginProbation(now env.Instant, x *contact) {
+	x.flaps++
+	x.trusted = now.Add(d.probation(x.flaps))
 }
 
 // contact returns the contact, and creates it if needed.
@@ -91,12 +111,12 @@ func (d *Driver) evict() {
 func (d *Driver) noteAlive(now env.Instant, r Report) {
 	x := d.contact(now, origin{r.Node, r.Store})
 	if d.isDead(now, x) {
-		x.flaps++
-		x.trusted = now.Add(d.probation(x.flaps))
+		d.beginProbation(now, x)
 	}
-	if x.flaps > 0 && now >= x.trusted.Add(d.probation(x.flaps)) {
+	if x.flaps > 0 && !x.obstacle.disables() && now >= x.trusted.Add(d.probation(x.flaps)) {
 		x.flaps = 0
 	}
+	x.noteInformed(now, &r)
 	d.copyRate.note(d, now, x, &r)
 	x.heard, x.reported, x.report = now, true, r
 }
@@ -116,10 +136,13 @@ func (d *Driver) noteTable(now env.Instant, s *State) {
 // nodeStatus is the record of a node and its liveness.
 type nodeStatus struct {
 	*Node
-	// dead: the node has been silent for DeadAfter. recent: it has reported recently. eligible: it
-	// may receive replicas. answers: it has not been silent for long, counting only while the
-	// driver was running.
-	dead, recent, eligible, answers bool
+	// dead: the node has been silent for DeadAfter, or was given up because of its obstacle.
+	// reports: it has reported recently. recent: in addition, it is not outdated, and no obstacle
+	// disables it. eligible: it may receive replicas. answers: it has not been silent for long,
+	// counting only while the driver was running.
+	dead, reports, recent, eligible, answers bool
+	onProbation                              bool
+	obstacle                                 Obstacle
 	// load is the load in the node's last report.
 	load int
 }
@@ -129,6 +152,9 @@ func (x nodeStatus) live() bool { return x.Node != nil && !x.dead }
 
 // inRing reports whether partitions are placed on the node.
 func (x nodeStatus) inRing() bool { return x.live() && x.State == Up }
+
+// receives reports whether a copy to the node can make progress.
+func (x nodeStatus) receives() bool { return x.live() && x.answers && x.obstacle == NoObstacle }
 
 // lingers reports whether groups keep their replicas on the node until enough others remain
 // (PLACE-11).
@@ -152,10 +178,11 @@ func (d *Driver) status(now env.Instant, n *Node) nodeStatus {
 	if x == nil {
 		return nodeStatus{Node: n} // the driver has just learned of it
 	}
-	st := nodeStatus{Node: n, dead: d.isDead(now, x)}
-	st.recent = x.reported && now.Sub(x.heard) < suspectAfter*d.cfg.ReportEvery
+	st := nodeStatus{Node: n, dead: d.isDead(now, x) || x.givenUp, obstacle: x.obstacle, onProbation: x.flaps > 0 && now < x.trusted}
+	st.reports = x.reported && now.Sub(x.heard) < suspectAfter*d.cfg.ReportEvery
+	st.recent = st.reports && !x.report.Outdated && !st.dead && !x.obstacle.disables()
 	st.answers, st.load = d.silence(now, x) < suspectAfter*d.cfg.ReportEvery, x.report.Load
-	st.eligible = st.recent && n.State == Up && (x.flaps == 0 || now >= x.trusted)
+	st.eligible = st.recent && n.State == Up && !st.onProbation && x.obstacle == NoObstacle
 	return st
 }
 

@@ -22,8 +22,8 @@ const (
 	// HealthUp nodes report, HealthDraining ones also give up their replicas.
 	HealthUp Health = iota
 	HealthDraining
-	// HealthSilent nodes have missed several reports. HealthDead nodes have not reported for
-	// DriverConfig.DeadAfter.
+	// HealthSilent nodes have missed several reports, or are unreachable. HealthDead nodes are
+	// those whose replicas are replaced.
 	HealthSilent
 	HealthDead
 	numHealths
@@ -59,7 +59,7 @@ func (d *Driver) Counts(now env.Instant, s *State) Counts {
 		switch n := &p.Nodes[i]; {
 		case n.Dead:
 			c.Nodes[HealthDead]++
-		case n.Silent >= suspectAfter*d.cfg.ReportEvery:
+		case n.Silent >= suspectAfter*d.cfg.ReportEvery || n.Obstacle == Unreachable:
 			c.Nodes[HealthSilent]++
 		case n.State == Draining:
 			c.Nodes[HealthDraining]++

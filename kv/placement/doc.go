@@ -45,6 +45,9 @@
 // period that doubles with each death. The table is a driver's only persistent state, so a new
 // driver forgets probations.
 //
+// A node that reports may still have an Obstacle, which the driver learns from complaints
+// (HandleComplaint): leaders cannot reach it, or its disk hangs or is full.
+//
 // The metadata group has 1, 3 or 5 voters (MetaVoters). Live members keep their place.
 //
 // Either each node leads its share of the partitions or, while no node is busy, leaders are
@@ -95,4 +98,13 @@
 //	         one global order, so few nodes lead. Otherwise each node leads its share. A constant
 //	         load does not cause oscillation: leaders are concentrated again only after the total
 //	         load of all nodes has stayed below the limit for a single node for GatherAfter.
+//	PLACE-13 A node with an obstacle gets no new replicas, and moves to it take no slot of their
+//	         senders. It counts as dead at once if it has no replicas, and otherwise after DeadAfter,
+//	         unless its disk is only full. Of two nodes that cannot reach each other, only one is
+//	         blamed.
+//	PLACE-14 A smaller target never drops a working voter while it keeps a node that is silent,
+//	         unreachable or lagging, unless that voter is drained by force. Unless a node is dead or
+//	         draining, no step puts a majority into one zone if the old target and the goal do not.
+//	PLACE-15 A request for another number of replicas takes effect only if the number has not
+//	         changed since the operator saw it. Repairs go before the moves that it causes.
 package placement

@@ -46,6 +46,9 @@ const (
 	maxMoves = 64
 	// suspectAfter is how many missing reports make a node ineligible for new replicas.
 	suspectAfter = 4
+	// EarlyReports is how many times per report interval a node may report that a move has ended,
+	// and the driver may start the next ones.
+	EarlyReports = 20
 )
 
 // Check validates the configuration.
@@ -78,11 +81,14 @@ type Driver struct {
 	goal     goal
 	leaders  leaders
 	copyRate copyRate
+	replicas knownReplicas
+	events   []string
 
 	// stepped is when Step was last called, and due is when it must be called even if no report
-	// arrives. fresh is set if a report has arrived since the last Step.
+	// arrives. fresh is set if a report has arrived since the last Step, and moved if one of them
+	// showed that a group has another leader or configuration.
 	stepped, due env.Instant
-	fresh        bool
+	fresh, moved bool
 }
 
 // New returns a driver without any reports. It panics if cfg.Check fails.
@@ -101,13 +107,16 @@ func New(cfg DriverConfig, now env.Instant) *Driver {
 // called with any State at any time: a decision on a stale State has no effect (PLACE-1).
 func (d *Driver) Step(now env.Instant, s *State) Txn {
 	d.checkPause(now)
-	d.stepped, d.fresh = now, false
+	d.stepped, d.fresh, d.moved = now, false, false
 	if !s.Bootstrapped() {
 		d.due = env.Never
 		return Txn{}
 	}
 	d.noteTable(now, s)
+	d.noteReplicas(s)
+	d.updateObstacles(now, s)
 	b := d.observe(now, s)
+	d.noteConditions(b)
 	d.due = d.nextDue(now)
 	d.updateGoal(b)
 	d.updateLeaders(b)
@@ -122,7 +131,10 @@ func (d *Driver) Step(now env.Instant, s *State) Txn {
 // soon after a report, and otherwise after a few report intervals. It is env.Never if the cluster
 // is not bootstrapped.
 func (d *Driver) Deadline() env.Instant {
-	if d.fresh {
+	switch {
+	case d.moved:
+		return min(d.due, d.stepped.Add(d.cfg.ReportEvery/EarlyReports))
+	case d.fresh:
 		return min(d.due, d.stepped.Add(d.cfg.ReportEvery/4))
 	}
 	return d.due

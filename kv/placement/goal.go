@@ -10,23 +10,24 @@ import (
 // goal is the placement that the driver works towards. It is cached until its inputs change. A goal
 // that is recomputed halfway is no farther away, since hashing.Place moves as little as possible.
 type goal struct {
-	ring []hashing.Node
-	rows hashing.Placement
+	ring     []hashing.Node
+	replicas int
+	rows     hashing.Placement
 }
 
-// updateGoal computes the placement for all nodes that are Up and not dead.
+// updateGoal computes the placement for all nodes that are Up and not dead, except benched ones.
 func (d *Driver) updateGoal(b *observation) {
 	var ring []hashing.Node
 	for i := range b.s.Nodes {
 		n := &b.s.Nodes[i]
-		if b.nodes[n.ID].inRing() {
+		if b.nodes[n.ID].inRing() && !b.benched(n.ID) {
 			ring = append(ring, hashing.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone})
 		}
 	}
-	if slices.Equal(ring, d.goal.ring) {
+	if slices.Equal(ring, d.goal.ring) && d.goal.replicas == b.s.Cluster.Replicas {
 		return
 	}
-	d.goal = goal{ring: ring}
+	d.goal = goal{ring: ring, replicas: b.s.Cluster.Replicas}
 	if len(ring) == 0 {
 		return
 	}
@@ -41,6 +42,14 @@ func (d *Driver) updateGoal(b *observation) {
 		panic(fmt.Sprintf("placement: PLACE-2: no placement for a valid table: %v", err))
 	}
 	d.goal.rows = rows
+}
+
+// benched reports whether a node is on probation, and in no target. The goal leaves it out, or
+// repairs would wait for the end of its probation.
+func (b *observation) benched(id uint64) bool {
+	return b.nodes[id].onProbation && !slices.ContainsFunc(b.s.Partitions, func(p Partition) bool {
+		return slices.Contains(p.Replicas, id)
+	})
 }
 
 // goalOf returns the final nodes of a group that has a record, the preferred leader first; nil if
@@ -131,7 +140,7 @@ func (d *Driver) create(b *observation) Txn {
 			p.Initial = append(p.Initial, Replica{Node: id, Store: b.nodes[id].Store})
 		}
 		if len(p.Initial) == len(row) {
-			t.putPartition(p, fmt.Sprintf("%s begins on nodes %v", groupName(group), row))
+			t.putPartition(p, fmt.Sprintf("%s begins on nodes %v: the cluster is new", groupName(group), row))
 		}
 	}
 	if len(t.Notes) == 0 {

@@ -66,6 +66,7 @@ func (d *Driver) weighLoad(b *observation) {
 			busiest, all, known = max(busiest, x.load), all+x.load, known && x.load > 0
 		}
 	}
+	was := l.spread
 	switch {
 	case !known || busiest >= spreadFrom:
 		l.spread, l.calm = true, env.Never
@@ -74,6 +75,15 @@ func (d *Driver) weighLoad(b *observation) {
 	default:
 		l.calm = min(l.calm, b.now)
 		l.spread = l.spread && b.now.Sub(l.calm) < d.cfg.GatherAfter
+	}
+	switch {
+	case l.spread == was:
+	case !l.spread:
+		d.event("leaders are concentrated on few nodes: the load has been low for %v", d.cfg.GatherAfter)
+	case known:
+		d.event("leaders are spread over all nodes: a node is %d%% busy", busiest)
+	default:
+		d.event("leaders are spread over all nodes: that is configured, or the load of a node is unknown")
 	}
 }
 

@@ -75,6 +75,16 @@ func (b *observation) zones(nodes []uint64) map[zone]int {
 	return count
 }
 
+// crowded reports whether one zone has a majority of the nodes.
+func (b *observation) crowded(nodes []uint64) bool {
+	for _, n := range b.zones(nodes) {
+		if n > len(nodes)/2 {
+			return true
+		}
+	}
+	return false
+}
+
 // dropOne removes the last node of the zone with the most nodes, but never the first node.
 func (b *observation) dropOne(nodes []uint64) []uint64 {
 	count := b.zones(nodes)

@@ -159,7 +159,7 @@ func (c *chaos) absent() {
 
 func (c *chaos) act() {
 	id := c.node().id
-	switch a := rapid.IntRange(0, 18).Draw(c.rt, "action"); a {
+	switch a := rapid.IntRange(0, 20).Draw(c.rt, "action"); a {
 	case 0:
 		c.stop()
 	case 1, 2:
@@ -196,6 +196,8 @@ func (c *chaos) act() {
 		}
 	case 16:
 		c.loads[id] = rapid.SampledFrom([]int{0, 1, 5, 20, 50, 90}).Draw(c.rt, "load")
+	case 17, 18:
+		c.command(c.driver.SetReplicas(c.state(), ReplicaChange{Replicas: rapid.IntRange(1, 5).Draw(c.rt, "replicas"), Force: true}))
 	default:
 		c.stale()
 	}

@@ -26,12 +26,12 @@ func (b *observation) takesSlot(p *Partition) bool {
 	return !b.leaderless(p.Group)
 }
 
-// stuck reports whether the partition cannot reach its target: a node that should get a replica is
-// dead or removed.
+// stuck reports whether the partition cannot reach its target at the moment: a node that should get
+// a replica is silent, dead or removed, or has an obstacle.
 func (b *observation) stuck(p *Partition) bool {
 	v := b.leader(p.Group)
 	return v != nil && slices.ContainsFunc(without(p.Replicas, b.voters(v, p)), func(id uint64) bool {
-		return !b.nodes[id].live()
+		return !b.nodes[id].receives()
 	})
 }
 
@@ -113,7 +113,7 @@ func (d *Driver) retarget(b *observation) Txn {
 			break
 		}
 		if nodes := m.start(b, x); nodes != nil {
-			c := planner{p: x.p}
+			c := planner{b: b, p: x.p}
 			t.putPartition(x.p.with(nodes), c.note(nodes, x.why))
 		}
 	}
@@ -127,7 +127,7 @@ func (d *Driver) retarget(b *observation) Txn {
 // wait.
 func (m *moves) start(b *observation, x task) []uint64 {
 	v := b.leader(x.p.Group)
-	c := planner{b: b, p: x.p, goal: x.goal, voters: b.voters(v, x.p), absent: b.absent(v, x.p)}
+	c := planner{b: b, p: x.p, goal: x.goal, voters: b.voters(v, x.p), absent: b.absent(v, x.p), view: v}
 	c.free = func(id uint64) bool {
 		return x.p.Group == MetaGroup || slices.Contains(c.voters, id) || m.free(id)
 	}

@@ -73,9 +73,12 @@ type NodeProgress struct {
 	// report, or since the driver began waiting for one.
 	Heard  bool
 	Silent time.Duration
-	// Dead is set if the node has been silent for DeadAfter. Probation is how much longer it
-	// receives no replicas after having been dead.
+	// Outdated is as in the node's last report.
+	Outdated bool
+	// Dead is set if the node has been silent for DeadAfter, or was given up because of its
+	// Obstacle. Probation is how much longer it receives no replicas after having been dead.
 	Dead      bool
+	Obstacle  Obstacle
 	Probation time.Duration
 	// Wanted counts the groups with this node in the target, Goal in the final placement. Replicas
 	// and Leads are as reported.
@@ -164,6 +167,7 @@ func (b *observation) nodeProgress(n *Node, groups []GroupProgress) NodeProgress
 		return out
 	}
 	out.Heard, out.Silent, out.Dead = x.reported, b.d.silence(b.now, x), b.nodes[n.ID].dead
+	out.Obstacle, out.Outdated = x.obstacle, x.report.Outdated
 	if x.flaps > 0 {
 		out.Probation = max(x.trusted.Sub(b.now), 0)
 	}
@@ -260,9 +264,10 @@ func (b *observation) phase(out *GroupProgress, p *Partition, v *view) Phase {
 		}
 		return phase
 	}
+	// A cluster of one node is not meant to have further replicas yet.
+	tooFew := p.Group != MetaGroup && len(p.Replicas) < b.s.Cluster.Replicas && len(b.nodes) > 1
 	switch {
-	case out.Live < len(p.Replicas) || len(p.Replicas) < len(out.Goal) ||
-		p.Group != MetaGroup && len(p.Replicas) < b.s.Cluster.Replicas:
+	case out.Live < len(p.Replicas) || len(p.Replicas) < len(out.Goal) || tooFew:
 		return PhaseUnderReplicated
 	case !sameSet(out.Goal, p.Replicas):
 		return PhaseWaiting

@@ -26,6 +26,10 @@ type Report struct {
 	// Load is the node's utilization of its CPU, disk or network, from 1 to 100 percent, or 0 if
 	// unknown. It is not part of the encoding: kv/node sends it alongside the report.
 	Load int
+	// Outdated is set if the node has no table, or an older one than the driver had when it began.
+	// Until that changes, nothing shows that the node can be reached. It is not part of the encoding
+	// either.
+	Outdated bool
 	// Replicas are sorted by group, with at most one per group.
 	Replicas []ReplicaReport
 }

@@ -13,8 +13,10 @@ const (
 	// blocked: the target in progress has a node that is dead, draining or removed and not in the
 	// goal, or no live majority.
 	blocked urgency = iota
-	// underReplicated: a replica is dead, or there are too few replicas.
-	underReplicated
+	// repair: a replica is dead.
+	repair
+	// growth: there are too few replicas.
+	growth
 	// draining: a replica is on a draining node.
 	draining
 	// balance: the placement is not the goal.
@@ -28,7 +30,8 @@ const (
 // String is the reason, for logs.
 func (u urgency) String() string {
 	return [...]string{
-		"the previous move cannot end", "too few replicas", "a node is drained", "balance", "balance of leaders", "nothing",
+		"the previous move cannot end", "a replica is lost", "it has too few replicas", "a node is being drained",
+		"the shares of the nodes have changed", "another node should lead it", "nothing",
 	}[u]
 }
 
@@ -36,6 +39,7 @@ func (u urgency) String() string {
 type planner struct {
 	b    *observation
 	p    *Partition
+	view *view
 	goal []uint64
 	// voters are the live voters, and absent the dead voters.
 	voters, absent []uint64
@@ -60,8 +64,10 @@ func (b *observation) classify(p *Partition, goal []uint64) urgency {
 		return idle
 	}
 	switch {
-	case worst >= 2 || len(goal) > len(p.Replicas):
-		return underReplicated
+	case worst >= 2:
+		return repair
+	case len(goal) > len(p.Replicas):
+		return growth
 	case worst == 1:
 		return draining
 	case !sameSet(goal, p.Replicas):
@@ -91,20 +97,24 @@ func (c *planner) next() []uint64 {
 	adds := slices.DeleteFunc(without(c.goal, nodes), func(id uint64) bool {
 		return !c.mayAdd(id) || !c.free(id)
 	})
-	drops := without(nodes, c.goal)
-	slices.SortStableFunc(drops, func(x, y uint64) int {
-		return cmp.Compare(c.b.nodes[y].severity(), c.b.nodes[x].severity())
-	})
 	if missing := len(c.goal) - len(nodes); missing > 0 && missing <= len(adds) {
-		nodes = append(nodes, adds[:missing]...) // all at once: two voters tolerate no failure
+		for range missing { // all at once: two voters tolerate no failure
+			i := c.pick(nodes, adds)
+			nodes = append(nodes, adds[i])
+			adds = slices.Delete(adds, i, i+1)
+		}
 	} else {
-		excess := min(max(-missing, 0), len(drops))
-		nodes = without(nodes, drops[:excess])
-		drops = drops[excess:]
+		for len(nodes) > len(c.goal) {
+			nodes = without(nodes, c.drops(nodes)[:1])
+		}
+		drops := c.drops(nodes)
 		if c.p.Group != MetaGroup && len(nodes) < c.b.s.Cluster.Replicas {
 			drops = slices.DeleteFunc(drops, func(id uint64) bool { return c.b.nodes[id].lingers() })
 		}
 		nodes = c.exchange(nodes, drops, adds)
+	}
+	if c.weakens(nodes) || c.crowds(nodes) {
+		return nil
 	}
 	nodes = c.ordered(nodes)
 	if same := sameSet(nodes, c.p.Replicas); same && nodes[0] == c.p.Replicas[0] || !c.b.most(nodes, func(x nodeStatus) bool { return x.recent }) {
@@ -113,6 +123,37 @@ func (c *planner) next() []uint64 {
 		return nil // the leader moves after the replicas
 	}
 	return nodes
+}
+
+// drops returns those of the nodes that are not in the goal, in the order in which they should go:
+// by severity, and then those whose zone has the most nodes.
+func (c *planner) drops(nodes []uint64) []uint64 {
+	b, count := c.b, c.b.zones(nodes)
+	drops := without(nodes, c.goal)
+	slices.SortStableFunc(drops, func(x, y uint64) int {
+		return cmp.Or(cmp.Compare(b.nodes[y].severity(), b.nodes[x].severity()), cmp.Compare(count[b.zone(y)], count[b.zone(x)]))
+	})
+	return drops
+}
+
+// weakens reports whether a smaller target gives up a replica that works, and keeps one that does
+// not (PLACE-14). The group then waits until that replica has caught up, or its node is dead.
+func (c *planner) weakens(nodes []uint64) bool {
+	fails := func(id uint64) bool {
+		m, _ := c.b.member(c.view, c.p, id)
+		return !c.b.nodes[id].recent || c.view.behind(&m)
+	}
+	needed := func(id uint64) bool { return !fails(id) && slices.Contains(c.voters, id) && !c.b.nodes[id].Forced }
+	return len(nodes) < len(c.p.Replicas) && slices.ContainsFunc(without(c.p.Replicas, nodes), needed) && slices.ContainsFunc(nodes, fails)
+}
+
+// crowds reports whether a step puts a majority into one zone, although neither the current target
+// nor the goal does (PLACE-14). The group then waits until a node of another zone is free, unless
+// one of its nodes is dead or draining.
+func (c *planner) crowds(nodes []uint64) bool {
+	b := c.b
+	urgent := slices.ContainsFunc(c.p.Replicas, func(id uint64) bool { return b.nodes[id].severity() > 0 })
+	return !urgent && b.crowded(nodes) && !b.crowded(c.p.Replicas) && !b.crowded(c.goal)
 }
 
 // mayAdd reports whether the node may be in the target. A draining node qualifies only if it still
@@ -139,15 +180,15 @@ func (c *planner) exchange(nodes, drops, adds []uint64) []uint64 {
 	return nodes
 }
 
-// pick returns the index of the first node in a zone that rest does not cover, or else 0.
-func (c *planner) pick(rest, adds []uint64) int {
+// pick returns the index of the first node whose zone has the fewest nodes of rest.
+func (c *planner) pick(rest, adds []uint64) (best int) {
 	taken := c.b.zones(rest)
 	for i, id := range adds {
-		if taken[c.b.zone(id)] == 0 {
-			return i
+		if taken[c.b.zone(id)] < taken[c.b.zone(adds[best])] {
+			best = i
 		}
 	}
-	return 0
+	return best
 }
 
 // newNodes counts the nodes without a voter, deadVoters those whose voter is dead.
@@ -163,7 +204,15 @@ func (c *planner) ordered(nodes []uint64) []uint64 {
 	return append(ordered, without(nodes, c.goal)...)
 }
 
-// note describes the change, for logs.
+// note describes the change and its reason, for logs.
 func (c *planner) note(nodes []uint64, why urgency) string {
-	return fmt.Sprintf("%s moves from nodes %v to %v: %v", groupName(c.p.Group), c.p.Replicas, nodes, why)
+	reason := why.String()
+	dropped := without(c.p.Replicas, nodes)
+	if len(nodes) < len(c.p.Replicas) {
+		reason = "it has too many replicas"
+	}
+	if i := slices.IndexFunc(dropped, func(id uint64) bool { return c.b.nodes[id].severity() > 0 }); i >= 0 {
+		reason = fmt.Sprintf("node %d %s", dropped[i], c.b.nodes[dropped[i]].why())
+	}
+	return fmt.Sprintf("%s moves from nodes %v to %v: %s", groupName(c.p.Group), c.p.Replicas, nodes, reason)
 }

@@ -13,7 +13,7 @@ func (r *rig) observe() *observation { return r.d.observe(r.now, r.state()) }
 // goal.
 func (r *rig) next(target, votersAt, goal []uint64) []uint64 {
 	p := &Partition{Group: 1, Epoch: 2, Replicas: target}
-	c := planner{b: r.observe(), p: p, goal: goal, free: func(uint64) bool { return true }}
+	c := planner{b: r.observe(), p: p, view: &view{members: voters(votersAt...)}, goal: goal, free: func(uint64) bool { return true }}
 	for _, id := range votersAt {
 		if c.b.nodes[id].live() {
 			c.voters = append(c.voters, id)
@@ -202,15 +202,14 @@ func TestUrgentMovesComeFirst(t *testing.T) {
 		1: b.classify(b.s.Partition(1), []uint64{1, 2, 5}), 2: b.classify(b.s.Partition(2), []uint64{1, 2, 5}),
 		3: b.classify(b.s.Partition(3), []uint64{1, 2, 5}), 4: b.classify(b.s.Partition(4), []uint64{1, 2, 5}),
 	}
-	require.Equal(t, map[uint64]urgency{1: balance, 2: draining, 3: underReplicated, 4: underReplicated}, urgencies)
+	require.Equal(t, map[uint64]urgency{1: balance, 2: draining, 3: repair, 4: growth}, urgencies)
 	require.Equal(t, leadership, b.classify(b.s.Partition(1), []uint64{2, 1, 4}))
 	require.Equal(t, idle, b.classify(b.s.Partition(1), []uint64{1, 4, 2}))
-	require.True(t, slices.IsSorted([]urgency{blocked, underReplicated, draining, balance, leadership, idle}))
+	require.True(t, slices.IsSorted([]urgency{blocked, repair, growth, draining, balance, leadership, idle}))
 
 	r.d.cfg.MaxMoves = 1
 	moved := r.write()
 	delete(moved, MetaGroup)
 	require.Len(t, moved, 1)
-	require.NotContains(t, moved, uint64(1))
-	require.NotContains(t, moved, uint64(2))
+	require.Contains(t, moved, uint64(3))
 }

@@ -58,7 +58,7 @@ func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 		return Txn{}, nil
 	}
 	t := s.change(s.Cluster)
-	t.put(TxnOp{Key: []byte(usersKey), Value: record, IfVersion: s.UsersVersion}, "users or permissions were changed")
+	t.put(TxnOp{Key: []byte(usersKey), Value: record, IfVersion: s.UsersVersion}, "users or permissions change: "+requested)
 	return *t, nil
 }
 

@@ -54,7 +54,9 @@ func (d *Driver) HandleReport(now env.Instant, r Report) {
 	}
 	for i := range r.Replicas {
 		if x := &r.Replicas[i]; x.Leader && isGroup(x.Group) {
-			d.view(x.Group).update(now, d.cfg.ReportEvery/2, &r, x)
+			v := d.view(x.Group)
+			d.moved = d.moved || x.Term != v.term || x.Epoch != v.epoch || x.Settled != v.settled || !sameVoters(x.Members, v.members)
+			v.update(now, d.cfg.ReportEvery/2, &r, x)
 		}
 	}
 }
@@ -99,6 +101,10 @@ func (v *view) update(now env.Instant, interval time.Duration, r *Report, x *Rep
 // behind reports whether a voter is inactive, or lacks entries that it should have by now.
 func (v *view) behind(m *MemberReport) bool {
 	return m.Voter && m.Replica != v.replica && (!m.CaughtUp || m.Match < v.due)
+}
+
+func sameVoters(a, b []MemberReport) bool {
+	return slices.EqualFunc(a, b, func(x, y MemberReport) bool { return x.Replica == y.Replica && x.Voter == y.Voter })
 }
 
 func hasReplica(members []MemberReport, replica uint64) bool {
@@ -260,7 +266,7 @@ func without(a, b []uint64) (rest []uint64) {
 type Evidence struct {
 	// Answers: the store in the table reported recently.
 	Answers bool
-	// Dead: the node has been silent for DriverConfig.DeadAfter.
+	// Dead: the node has been silent for DriverConfig.DeadAfter, or was given up (PLACE-13).
 	Dead bool
 	// Member lists the groups with a replica on the node.
 	Member []uint64
@@ -275,7 +281,7 @@ type Evidence struct {
 func (d *Driver) Evidence(now env.Instant, s *State, node uint64) Evidence {
 	b := d.observe(now, s)
 	x := b.nodes[node]
-	e := Evidence{Answers: x.recent, Dead: x.dead}
+	e := Evidence{Answers: x.reports, Dead: x.dead}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
 		if b.needs(p, node) {
