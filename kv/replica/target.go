@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -107,10 +108,31 @@ func (p *targetPlan) next(ms *Membership) (changes []confchange.Change, act bool
 	if p.voters() == len(p.kept) && len(p.extra) == 0 {
 		return p.setPriorities(), true
 	}
-	if !p.votersReady(ms) || p.removesLeader(ms) && p.handOver(ms) {
+	ready, leaves := p.votersReady(ms), p.removesLeader(ms)
+	if !ready && leaves && p.lacksLearner(ms) {
+		return p.giveWay(ms)
+	}
+	if !ready || leaves && p.handOver(ms) {
 		return nil, false
 	}
 	return p.swapVoters(), true
+}
+
+// lacksLearner reports whether a new member does not respond.
+func (p *targetPlan) lacksLearner(ms *Membership) bool {
+	return slices.ContainsFunc(p.kept, func(m confchange.Member) bool { return !m.Voter && !ms.isActive(raft.ReplicaID(m.ID)) })
+}
+
+// giveWay makes a departing leader transfer its leadership early, since it may be the only node
+// that cannot reach a new member. It first gives up its priority, or the leadership would come
+// back.
+func (p *targetPlan) giveWay(ms *Membership) (changes []confchange.Change, act bool) {
+	if self, _ := p.config.Member(uint64(ms.id)); self.Priority > 0 {
+		self.Priority = 0
+		return []confchange.Change{{Kind: confchange.Update, Member: self}}, true
+	}
+	p.handOver(ms)
+	return nil, false
 }
 
 // votersReady reports whether the group can work with the target's voters: a majority of them is

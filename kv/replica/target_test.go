@@ -136,3 +136,24 @@ func TestReplicaOnALostStoreIsReplaced(t *testing.T) {
 	require.NotEqual(t, old.ID, now.ID)
 	require.True(t, now.Voter)
 }
+
+// Goal: a departing leader that cannot reach a new member lets another voter try, and does not get
+// the leadership back.
+func TestDepartingLeaderGivesWayIfALearnerIsSilent(t *testing.T) {
+	g, _ := settled(t, 3, nil)
+	g.converge(targetOf(1, 1, 2, 3))
+	require.EqualValues(t, 1, g.leader().id.Node())
+	id := raft.MakeReplicaID(4, 1)
+	require.NoError(t, g.add(id).start())
+	g.isolated[id] = true
+	target := targetOf(2, 4, 2, 3)
+	for i := range 200 {
+		l := g.leader()
+		require.False(t, l.r.Membership().Converge(g.now, target))
+		require.True(t, i < 50 || l.id.Node() != 1, "node 1 leads in round %d", i)
+		for _, h := range g.nodes {
+			h.turn()
+		}
+		g.pass(l, 20*time.Millisecond)
+	}
+}
