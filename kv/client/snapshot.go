@@ -37,6 +37,8 @@ type Snapshot struct {
 	parts  []core.SnapshotPart
 	// only, if it is not nil, is a key of the only partition in the snapshot.
 	only []byte
+	// attempts counts the attempts to take it.
+	attempts int
 
 	// stopKeepAlive stops the keepAlive goroutine, and keepingAlive waits for it.
 	stopKeepAlive context.CancelFunc
@@ -206,7 +208,11 @@ func (s *Snapshot) keepAlive(ctx context.Context) {
 func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 	var errs []error
 	denied := 0
-	for _, address := range s.client.cfg.Endpoints {
+	// Each attempt begins with another node, since one that is cut off keeps an outdated table.
+	endpoints := s.client.cfg.Endpoints
+	first := s.attempts % len(endpoints)
+	s.attempts++
+	for _, address := range slices.Concat(endpoints[first:], endpoints[:first]) {
 		resp, err := s.do(ctx, address, &kvpb.Request{Kind: kvpb.RequestKind_TABLE}, snapshotCall)
 		switch {
 		case err != nil:

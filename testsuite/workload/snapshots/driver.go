@@ -77,8 +77,9 @@ type attempt struct {
 	// sink is nil unless the snapshot is a backup.
 	sink Sink
 	ok   bool
-	// failure describes why the last attempt failed.
+	// failure describes why the last attempt failed, and failures counts those that did.
 	failure  string
+	failures int
 	reads    *transactions.SnapshotRead
 	contents Contents
 }
@@ -134,17 +135,20 @@ func (d *Driver) Unfinished() string {
 func (s *attempt) take() {
 	s.began = s.driver.run.World.Now()
 	s.reads = s.driver.transactions.BeginSnapshotRead(uint64(s.driver.run.Plan.Clients + processSlot))
-	s.askTable(1)
+	s.askTable(0)
 }
 
-func (s *attempt) askTable(node int) {
-	if node > s.driver.run.Plan.Machines() {
+// askTable asks the next node. As in kv/client, each attempt begins with another one.
+func (s *attempt) askTable(asked int) {
+	machines := s.driver.run.Plan.Machines()
+	node := 1 + (s.failures+asked)%machines
+	if asked == machines {
 		s.failed("no node has a routing table")
 		return
 	}
 	s.driver.caller.Call(cluster.Address(node), &kvpb.Request{Kind: kvpb.RequestKind_TABLE}, func(resp *kvpb.Response) {
 		if resp.GetCode() != kvpb.Code_OK || resp.GetTable() == nil {
-			s.askTable(node + 1)
+			s.askTable(asked + 1)
 			return
 		}
 		s.id, s.table = s.driver.random.Uint64()|1, resp.Table
@@ -173,6 +177,7 @@ func (s *attempt) advance() {
 
 func (s *attempt) failed(why string) {
 	s.failure = why
+	s.failures++
 	s.reads.End(false)
 	s.driver.run.Oracle.Count("snapshots of clients failed", 1)
 	if s == s.driver.final {
