@@ -38,6 +38,7 @@ var rules = buildRules(map[Permissions]string{
 		TransferLeaderRequest.to_node TransferLeaderRequest.partition
 		ManageNodeRequest.node ManageNodeRequest.action ManageNodeRequest.force ManageNodeRequest.weight ManageNodeRequest.zone
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
+		SetReplicasRequest.replicas SetReplicasRequest.force SetReplicasRequest.table_version
 		UpgradeRequest.level StatusRequest.usage StatusRequest.keyspaces
 		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
 		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
@@ -53,7 +54,7 @@ var rules = buildRules(map[Permissions]string{
 	Data: `KV.CompareAndSet RAISE_VERSIONS Request.version_floor`,
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
-		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
+		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.SetReplicas Cluster.Upgrade Cluster.Access
 		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version Op.restored_lease
 		LIST_LEASES Request.lease_after KEYSPACE_WRITE KEYSPACE_READ KEYSPACE_WAIT RESTORE_KEYSPACE`,
 	Peer: `

@@ -64,6 +64,11 @@ func (c *Cluster) ManageNode(ctx context.Context, req *kvpb.ManageNodeRequest) (
 	return operate(ctx, c, req, Placer.ManageNode), nil
 }
 
+// SetReplicas implements the Cluster service.
+func (c *Cluster) SetReplicas(ctx context.Context, req *kvpb.SetReplicasRequest) (*kvpb.ManageNodeResponse, error) {
+	return operate(ctx, c, req, Placer.SetReplicas), nil
+}
+
 // Placement implements the Cluster service.
 func (c *Cluster) Placement(ctx context.Context, req *kvpb.PlacementRequest) (*kvpb.PlacementResponse, error) {
 	return operate(ctx, c, req, Placer.Placement), nil

@@ -78,6 +78,9 @@ type Placer interface {
 	// ManageNode changes the target state of a node, and replies when that is recorded. It is
 	// idempotent.
 	ManageNode(req *kvpb.ManageNodeRequest, reply func(*kvpb.ManageNodeResponse))
+	// SetReplicas changes the number of replicas, and replies when that is recorded. It is
+	// idempotent.
+	SetReplicas(req *kvpb.SetReplicasRequest, reply func(*kvpb.ManageNodeResponse))
 	// Placement reports where partitions are and where they should be.
 	Placement(req *kvpb.PlacementRequest, reply func(*kvpb.PlacementResponse))
 }

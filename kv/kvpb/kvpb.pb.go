@@ -6363,6 +6363,70 @@ func (x *ManageNodeResponse) GetLeaderAddress() string {
 	return ""
 }
 
+type SetReplicasRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Replicas uint32                 `protobuf:"varint,1,opt,name=replicas,proto3" json:"replicas,omitempty"`
+	// force allows fewer replicas than now, or more than there are nodes.
+	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	// table_version is that of the PlacementResponse in which the caller saw the current number. The
+	// request is INVALID if the number may have changed since, so that a delayed request cannot undo a
+	// later one. With 0 the change is unconditional.
+	TableVersion  uint64 `protobuf:"varint,3,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetReplicasRequest) Reset() {
+	*x = SetReplicasRequest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetReplicasRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetReplicasRequest) ProtoMessage() {}
+
+func (x *SetReplicasRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetReplicasRequest.ProtoReflect.Descriptor instead.
+func (*SetReplicasRequest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *SetReplicasRequest) GetReplicas() uint32 {
+	if x != nil {
+		return x.Replicas
+	}
+	return 0
+}
+
+func (x *SetReplicasRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *SetReplicasRequest) GetTableVersion() uint64 {
+	if x != nil {
+		return x.TableVersion
+	}
+	return 0
+}
+
 type PlacementRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -6371,7 +6435,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6383,7 +6447,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6396,7 +6460,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 type PlacementResponse struct {
@@ -6424,7 +6488,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6436,7 +6500,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6449,7 +6513,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -6547,19 +6611,26 @@ type PlacedNode struct {
 	Wanted uint32 `protobuf:"varint,9,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	Held   uint32 `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
 	Led    uint32 `protobuf:"varint,11,opt,name=led,proto3" json:"led,omitempty"`
-	// dead: the node was silent for so long that its replicas are rebuilt elsewhere. Only the driver
-	// sets it.
+	// dead: the node was silent, or had an obstacle, for so long that its replicas are rebuilt
+	// elsewhere. Only the driver sets it.
 	Dead bool `protobuf:"varint,12,opt,name=dead,proto3" json:"dead,omitempty"`
 	// forced: the node is drained with force, and gives up replicas without another place. Only the
 	// driver sets it.
-	Forced        bool `protobuf:"varint,13,opt,name=forced,proto3" json:"forced,omitempty"`
+	Forced bool `protobuf:"varint,13,opt,name=forced,proto3" json:"forced,omitempty"`
+	// obstacle is why a node that reports cannot take replicas: "unreachable" (leaders get no
+	// responses from it), "stalled" (its disk hangs) or "full" (its disk is full). Only the driver
+	// sets it.
+	Obstacle string `protobuf:"bytes,14,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
+	// probation_ms is how much longer a node that was dead gets no new replicas, in milliseconds. Only
+	// the driver sets it.
+	ProbationMs   uint64 `protobuf:"varint,15,opt,name=probation_ms,json=probationMs,proto3" json:"probation_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6571,7 +6642,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6584,7 +6655,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6678,6 +6749,20 @@ func (x *PlacedNode) GetForced() bool {
 	return false
 }
 
+func (x *PlacedNode) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
+}
+
+func (x *PlacedNode) GetProbationMs() uint64 {
+	if x != nil {
+		return x.ProbationMs
+	}
+	return 0
+}
+
 // PlacedGroup is one partition, or the metadata group.
 type PlacedGroup struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -6705,7 +6790,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6717,7 +6802,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6730,7 +6815,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6820,7 +6905,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6832,7 +6917,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6845,7 +6930,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6874,7 +6959,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6886,7 +6971,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6899,7 +6984,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6959,7 +7044,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6971,7 +7056,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6984,7 +7069,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 type RecentResponse struct {
@@ -7002,7 +7087,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7099,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7112,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -7077,7 +7162,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7174,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7187,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -7160,7 +7245,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7172,7 +7257,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7185,7 +7270,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -7267,7 +7352,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7279,7 +7364,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7292,7 +7377,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -7366,7 +7451,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7378,7 +7463,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7391,7 +7476,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{71}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -7447,7 +7532,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7459,7 +7544,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7472,7 +7557,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{72}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7981,7 +8066,11 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
 	"\vleader_node\x18\x03 \x01(\x04R\n" +
 	"leaderNode\x12%\n" +
-	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\"\x12\n" +
+	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\"k\n" +
+	"\x12SetReplicasRequest\x12\x1a\n" +
+	"\breplicas\x18\x01 \x01(\rR\breplicas\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12#\n" +
+	"\rtable_version\x18\x03 \x01(\x04R\ftableVersion\"\x12\n" +
 	"\x10PlacementRequest\"\x8f\x03\n" +
 	"\x11PlacementResponse\x12%\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -7998,7 +8087,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05nodes\x18\t \x03(\v2\x17.holdfast.v1.PlacedNodeR\x05nodes\x120\n" +
 	"\x06groups\x18\n" +
 	" \x03(\v2\x18.holdfast.v1.PlacedGroupR\x06groups\x12\x17\n" +
-	"\aleft_ms\x18\v \x01(\x04R\x06leftMs\"\xaf\x02\n" +
+	"\aleft_ms\x18\v \x01(\x04R\x06leftMs\"\xee\x02\n" +
 	"\n" +
 	"PlacedNode\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -8014,7 +8103,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	" \x01(\rR\x04held\x12\x10\n" +
 	"\x03led\x18\v \x01(\rR\x03led\x12\x12\n" +
 	"\x04dead\x18\f \x01(\bR\x04dead\x12\x16\n" +
-	"\x06forced\x18\r \x01(\bR\x06forced\"\xa1\x02\n" +
+	"\x06forced\x18\r \x01(\bR\x06forced\x12\x1a\n" +
+	"\bobstacle\x18\x0e \x01(\tR\bobstacle\x12!\n" +
+	"\fprobation_ms\x18\x0f \x01(\x04R\vprobationMs\"\xa1\x02\n" +
 	"\vPlacedGroup\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bmetadata\x18\x02 \x01(\bR\bmetadata\x12\x14\n" +
@@ -8226,13 +8317,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04List\x12\x18.holdfast.v1.ListRequest\x1a\x19.holdfast.v1.ListResponse\x121\n" +
 	"\x02Do\x12\x14.holdfast.v1.Request\x1a\x15.holdfast.v1.Response\x12C\n" +
 	"\x06Stream\x12\x19.holdfast.v1.RequestBatch\x1a\x1a.holdfast.v1.ResponseBatch(\x010\x01\x12@\n" +
-	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xe2\x04\n" +
+	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xb3\x05\n" +
 	"\aCluster\x12=\n" +
 	"\x06Status\x12\x1a.holdfast.v1.StatusRequest\x1a\x17.holdfast.v1.NodeStatus\x12V\n" +
 	"\rChangeMembers\x12!.holdfast.v1.ChangeMembersRequest\x1a\".holdfast.v1.ChangeMembersResponse\x12Y\n" +
 	"\x0eTransferLeader\x12\".holdfast.v1.TransferLeaderRequest\x1a#.holdfast.v1.TransferLeaderResponse\x12M\n" +
 	"\n" +
-	"ManageNode\x12\x1e.holdfast.v1.ManageNodeRequest\x1a\x1f.holdfast.v1.ManageNodeResponse\x12J\n" +
+	"ManageNode\x12\x1e.holdfast.v1.ManageNodeRequest\x1a\x1f.holdfast.v1.ManageNodeResponse\x12O\n" +
+	"\vSetReplicas\x12\x1f.holdfast.v1.SetReplicasRequest\x1a\x1f.holdfast.v1.ManageNodeResponse\x12J\n" +
 	"\tPlacement\x12\x1d.holdfast.v1.PlacementRequest\x1a\x1e.holdfast.v1.PlacementResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.holdfast.v1.UpgradeRequest\x1a\x1c.holdfast.v1.UpgradeResponse\x12A\n" +
 	"\x06Recent\x12\x1a.holdfast.v1.RecentRequest\x1a\x1b.holdfast.v1.RecentResponse\x12A\n" +
@@ -8254,7 +8346,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 73)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 74)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -8326,19 +8418,20 @@ var (
 		(*PeerFrame)(nil),              // 67: holdfast.v1.PeerFrame
 		(*ManageNodeRequest)(nil),      // 68: holdfast.v1.ManageNodeRequest
 		(*ManageNodeResponse)(nil),     // 69: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 70: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 71: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 72: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 73: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 74: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 75: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 76: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 77: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 78: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 79: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 80: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 81: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 82: holdfast.v1.AccessGrant
+		(*SetReplicasRequest)(nil),     // 70: holdfast.v1.SetReplicasRequest
+		(*PlacementRequest)(nil),       // 71: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 72: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 73: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 74: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 75: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 76: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 77: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 78: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 79: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 80: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 81: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 82: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 83: holdfast.v1.AccessGrant
 	}
 )
 
@@ -8398,14 +8491,14 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	8,  // 52: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
 	0,  // 53: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
 	0,  // 54: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	72, // 55: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	73, // 56: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	73, // 55: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	74, // 56: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
 	0,  // 57: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	78, // 58: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	79, // 58: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
 	9,  // 59: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
 	0,  // 60: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	81, // 61: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	82, // 62: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	82, // 61: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	83, // 62: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
 	33, // 63: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
 	35, // 64: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
 	37, // 65: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
@@ -8418,30 +8511,32 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	55, // 72: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
 	62, // 73: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
 	68, // 74: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	70, // 75: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	74, // 76: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	76, // 77: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	79, // 78: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	67, // 79: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 80: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 81: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 82: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 83: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 84: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 85: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 86: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 87: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	51, // 88: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	61, // 89: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	63, // 90: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	69, // 91: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	71, // 92: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	75, // 93: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	77, // 94: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	80, // 95: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	67, // 96: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	80, // [80:97] is the sub-list for method output_type
-	63, // [63:80] is the sub-list for method input_type
+	70, // 75: holdfast.v1.Cluster.SetReplicas:input_type -> holdfast.v1.SetReplicasRequest
+	71, // 76: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	75, // 77: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	77, // 78: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	80, // 79: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	67, // 80: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 81: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 82: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 83: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 84: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 85: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 86: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 87: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 88: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	51, // 89: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	61, // 90: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	63, // 91: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	69, // 92: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	69, // 93: holdfast.v1.Cluster.SetReplicas:output_type -> holdfast.v1.ManageNodeResponse
+	72, // 94: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	76, // 95: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	78, // 96: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	81, // 97: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	67, // 98: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	81, // [81:99] is the sub-list for method output_type
+	63, // [63:81] is the sub-list for method input_type
 	63, // [63:63] is the sub-list for extension type_name
 	63, // [63:63] is the sub-list for extension extendee
 	0,  // [0:63] is the sub-list for field type_name
@@ -8466,7 +8561,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

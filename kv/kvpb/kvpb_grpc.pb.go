@@ -450,6 +450,7 @@ const (
 	Cluster_ChangeMembers_FullMethodName  = "/holdfast.v1.Cluster/ChangeMembers"
 	Cluster_TransferLeader_FullMethodName = "/holdfast.v1.Cluster/TransferLeader"
 	Cluster_ManageNode_FullMethodName     = "/holdfast.v1.Cluster/ManageNode"
+	Cluster_SetReplicas_FullMethodName    = "/holdfast.v1.Cluster/SetReplicas"
 	Cluster_Placement_FullMethodName      = "/holdfast.v1.Cluster/Placement"
 	Cluster_Upgrade_FullMethodName        = "/holdfast.v1.Cluster/Upgrade"
 	Cluster_Recent_FullMethodName         = "/holdfast.v1.Cluster/Recent"
@@ -474,6 +475,9 @@ type ClusterClient interface {
 	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent, and
 	// returns when the change is recorded.
 	ManageNode(ctx context.Context, in *ManageNodeRequest, opts ...grpc.CallOption) (*ManageNodeResponse, error)
+	// SetReplicas changes the number of replicas of every partition in a sharded cluster. It is
+	// idempotent, and returns when the number is recorded. Placement shows the moves that follow.
+	SetReplicas(ctx context.Context, in *SetReplicasRequest, opts ...grpc.CallOption) (*ManageNodeResponse, error)
 	// Placement returns where partitions are and where they should be. The node that drives the
 	// placement knows more than the others.
 	Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error)
@@ -530,6 +534,16 @@ func (c *clusterClient) ManageNode(ctx context.Context, in *ManageNodeRequest, o
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ManageNodeResponse)
 	err := c.cc.Invoke(ctx, Cluster_ManageNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) SetReplicas(ctx context.Context, in *SetReplicasRequest, opts ...grpc.CallOption) (*ManageNodeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ManageNodeResponse)
+	err := c.cc.Invoke(ctx, Cluster_SetReplicas_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -594,6 +608,9 @@ type ClusterServer interface {
 	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent, and
 	// returns when the change is recorded.
 	ManageNode(context.Context, *ManageNodeRequest) (*ManageNodeResponse, error)
+	// SetReplicas changes the number of replicas of every partition in a sharded cluster. It is
+	// idempotent, and returns when the number is recorded. Placement shows the moves that follow.
+	SetReplicas(context.Context, *SetReplicasRequest) (*ManageNodeResponse, error)
 	// Placement returns where partitions are and where they should be. The node that drives the
 	// placement knows more than the others.
 	Placement(context.Context, *PlacementRequest) (*PlacementResponse, error)
@@ -630,6 +647,10 @@ func (UnimplementedClusterServer) TransferLeader(context.Context, *TransferLeade
 
 func (UnimplementedClusterServer) ManageNode(context.Context, *ManageNodeRequest) (*ManageNodeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ManageNode not implemented")
+}
+
+func (UnimplementedClusterServer) SetReplicas(context.Context, *SetReplicasRequest) (*ManageNodeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetReplicas not implemented")
 }
 
 func (UnimplementedClusterServer) Placement(context.Context, *PlacementRequest) (*PlacementResponse, error) {
@@ -740,6 +761,24 @@ func _Cluster_ManageNode_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_SetReplicas_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetReplicasRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).SetReplicas(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_SetReplicas_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).SetReplicas(ctx, req.(*SetReplicasRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Cluster_Placement_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PlacementRequest)
 	if err := dec(in); err != nil {
@@ -834,6 +873,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ManageNode",
 			Handler:    _Cluster_ManageNode_Handler,
+		},
+		{
+			MethodName: "SetReplicas",
+			Handler:    _Cluster_SetReplicas_Handler,
 		},
 		{
 			MethodName: "Placement",

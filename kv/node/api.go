@@ -40,6 +40,11 @@ func (n *Node) ManageNode(req *kvpb.ManageNodeRequest, reply func(*kvpb.ManageNo
 	n.control.Operator.ManageNode(req, reply)
 }
 
+// SetReplicas changes the number of replicas of each partition in a sharded cluster.
+func (n *Node) SetReplicas(req *kvpb.SetReplicasRequest, reply func(*kvpb.ManageNodeResponse)) {
+	n.control.Operator.SetReplicas(req, reply)
+}
+
 // Placement responds with the nodes and partitions of a sharded cluster, and the moves in progress.
 func (n *Node) Placement(req *kvpb.PlacementRequest, reply func(*kvpb.PlacementResponse)) {
 	n.control.Operator.Placement(req, reply)

@@ -35,7 +35,10 @@ func (n *Node) listComponents() []component {
 		{kinds: kinds{envelope.KindRejoin}, receive: c.Rejoiner.Receive, beforeGroups: c.Rejoiner.Turn},
 		{beforeGroups: c.Operator.Turn, stop: c.Operator.Stop},
 		{kinds: kinds{envelope.KindAlive}, receive: n.liveness.receive, beforeGroups: n.liveness.turn},
-		{kinds: kinds{envelope.KindReport, envelope.KindReportResponse}, receive: c.Agent.Receive, beforeGroups: c.Agent.Turn},
+		{
+			kinds:   kinds{envelope.KindReport, envelope.KindReportResponse, envelope.KindComplaint, envelope.KindPing, envelope.KindPong},
+			receive: c.Agent.Receive, beforeGroups: c.Agent.Turn,
+		},
 		{beforeGroups: c.Driver.Turn},
 		{kinds: kinds{envelope.KindLevelRequest, envelope.KindReadiness}, receive: c.Levels.Receive},
 		{beforeGroups: c.Upgrader.Turn},
@@ -65,7 +68,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 	n.checks = leaderChecks{cfg: cfg, host: host, groups: groups, peers: map[env.NodeID]*checkPeer{}}
 
 	n.control, err = control.New(cfg.controlConfig(&deps), control.Deps{
-		Host: host, Engine: deps.Engine, Run: run, Replicas: groups, Lifecycle: &n.life, Gate: deps.Gate, Load: deps.Load,
+		Host: host, Engine: deps.Engine, Run: run, Replicas: groups, Lifecycle: &n.life, Health: monitor, Gate: deps.Gate, Load: deps.Load,
 	})
 	if err != nil {
 		return err

@@ -93,6 +93,9 @@ type Config struct {
 	MaxClockDrift int
 	// OnViolation is described in raft.Config.
 	OnViolation func(what string)
+	// OnDecision receives a sentence for each decision about nodes and partitions that this node
+	// makes, with its reason. It may be nil.
+	OnDecision func(what string)
 
 	Limits machine.Limits
 	Tuning Tuning
@@ -231,7 +234,7 @@ func (c *Config) controlConfig(deps *Deps) control.Config {
 	return control.Config{
 		ID: c.ID, ClusterName: c.ClusterName, Members: c.Members, Address: c.Address, Start: c.Start, Join: c.Join,
 		Sharding: c.Sharding, HeartbeatInterval: c.HeartbeatInterval, ElectionTimeout: c.ElectionTimeout,
-		MaxLevel: c.Limits.MaxLevel, Store: deps.Recovery.Store, Seed: deps.Seed, Limits: c.Tuning.Control,
+		MaxLevel: c.Limits.MaxLevel, Store: deps.Recovery.Store, Seed: deps.Seed, Limits: c.Tuning.Control, OnDecision: c.OnDecision,
 	}
 }
 

@@ -53,6 +53,7 @@ func (n *Node) countElection(g *group) {
 		n.elections++
 	}
 	g.term = g.replica.Raft().Term()
+	n.control.Agent.NewTerm(g.replica)
 }
 
 func groupStatus(r *replica.Replica) *kvpb.GroupStatus {

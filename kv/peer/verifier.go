@@ -258,8 +258,9 @@ func (v *verifier) warnOfBootstrapSettings(h *kvpb.Hello) {
 		return
 	}
 	v.warnedBootstrap[h.From] = true
-	v.cfg.Logger.Warn("two initial members have different --partitions or --replicas: the settings of one of them are used permanently, and "+
-		"`holdfast cluster status` shows which. Start all nodes with those. For other numbers, move the data to a new cluster "+
+	v.cfg.Logger.Warn("two initial members have different --partitions or --replicas: the settings of one of them were used to create the "+
+		"cluster, and `holdfast cluster status` shows the current numbers. Start all nodes with those. `holdfast cluster replicas N` changes "+
+		"the number of replicas. For another number of partitions, move the data to a new cluster "+
 		"with `holdfast backup create` and `holdfast backup restore`",
 		"peer", h.From, "partitions", v.cfg.Bootstrap.Partitions, "replicas", v.cfg.Bootstrap.Replicas,
 		"peer_partitions", h.Founding.Partitions, "peer_replicas", h.Founding.Replicas)

@@ -52,7 +52,8 @@ func (s *Server) compareSettings() {
 	}
 	s.compared = true
 	if c := &t.Cluster; c.Partitions != s.cfg.Partitions || c.Replicas != cmp.Or(s.cfg.Replicas, c.Replicas) {
-		s.log.Warn("--partitions and --replicas have no effect: they apply only when a cluster is created",
+		s.log.Warn("--partitions and --replicas have no effect: they apply only when a cluster is created; "+
+			"`holdfast cluster replicas N` changes the number of replicas",
 			"partitions", c.Partitions, "replicas", c.Replicas, "given_partitions", s.cfg.Partitions, "given_replicas", s.cfg.Replicas)
 	}
 }

@@ -207,6 +207,7 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	}
 	cfg := s.cfg.nodeConfig(members, s.addresses)
 	cfg.Start, cfg.Damage, cfg.OnViolation = d.Start, d.SetAside, s.logViolation
+	cfg.OnDecision = func(what string) { s.log.Info(what) }
 	load := s.cfg.Load
 	if load == nil {
 		load = osio.NewMeter(s.randomReads.Load).Load

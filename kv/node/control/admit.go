@@ -17,6 +17,7 @@ func (d *Driver) handleReport(now env.Instant, r *envelope.Report) (resp envelop
 	if !d.active() {
 		return resp
 	}
+	r.Body.Outdated = r.Version == 0 || r.Version < d.firstTable
 	d.planner.HandleReport(now, r.Body)
 	if d.records == nil {
 		return resp
@@ -27,6 +28,13 @@ func (d *Driver) handleReport(now env.Instant, r *envelope.Report) (resp envelop
 	}
 	resp.Gone = d.planner.Gone(r.Body.Node, r.Body.Store)
 	return resp
+}
+
+// handleComplaint passes a node's complaint to the planner.
+func (d *Driver) handleComplaint(now env.Instant, from env.NodeID, c *placement.Complaint) {
+	if d.active() {
+		d.planner.HandleComplaint(now, uint64(from), *c)
+	}
 }
 
 // admit adds a reporting node to the cluster, or records its new address. It returns why the node

@@ -15,22 +15,26 @@ import (
 // assigns to the node, and moves the groups that the node leads towards their targets.
 type Agent struct {
 	local
-	dir       *Directory
-	levels    *Levels
-	driver    *Driver
-	lifecycle Lifecycle
-	store     tableStore
-	usage     usage
+	dir        *Directory
+	levels     *Levels
+	driver     *Driver
+	lifecycle  Lifecycle
+	store      tableStore
+	usage      usage
+	mover      mover
+	complaints complaints
 
 	// attempts rotates through the nodes to ask while the driver is unknown.
 	attempts int
 	// driverHeard is when the driver last responded.
 	driverHeard env.Instant
-	// responses counts the responses of drivers.
-	responses  uint64
-	nextReport env.Instant
-	// nextAdvance is when to compare the groups that this node leads with the table again.
-	nextAdvance env.Instant
+	// responses counts the responses of drivers, and responded is the time of the last one. Unlike
+	// driverHeard, it is not advanced by a redirection.
+	responses uint64
+	responded env.Instant
+	// reported is when the last report was sent, and nextReport when the next one is due.
+	// nextMeasurement is when a report is next accompanied by new measurements.
+	reported, nextReport, nextMeasurement env.Instant
 }
 
 // Turn does the work that is due, and returns when it must be called again.
@@ -41,22 +45,42 @@ func (a *Agent) Turn(now env.Instant) env.Instant {
 	if now >= a.nextReport {
 		a.report(now)
 	}
-	if now >= a.nextAdvance {
-		a.nextAdvance = a.advance(now)
+	if (now >= a.mover.next || len(a.mover.followed) > 0) && a.mover.turn(now) {
+		a.reportEarly(now)
 	}
-	return min(a.nextReport, a.nextAdvance)
+	return min(a.nextReport, a.mover.next)
 }
 
-// Receive processes a report or the response to one. It returns false if it drops the payload.
+// reportEarly brings the next report forward, because the driver waits for its contents.
+func (a *Agent) reportEarly(now env.Instant) {
+	a.nextReport = min(a.nextReport, max(now, a.reported.Add(a.cfg.Sharding.ReportEvery/placement.EarlyReports)))
+}
+
+// NewTerm must be called when a replica has entered a new term. If it wins the election, it
+// continues the move of its group at once.
+func (a *Agent) NewTerm(r *replica.Replica) {
+	if a.cfg.sharded() && r.Raft().Role() != raft.Follower {
+		a.mover.follow(r.Group(), stage{})
+	}
+}
+
+// Receive processes a report, the response to one, a complaint or a ping. It returns false if it
+// drops the payload.
 func (a *Agent) Receive(now env.Instant, from env.NodeID, payload []byte) bool {
 	m, err := envelope.Decode(payload)
 	if err != nil || !a.cfg.sharded() {
 		return false
 	}
-	if m.Kind == envelope.KindReport {
+	switch m.Kind {
+	case envelope.KindReport:
 		return a.receiveReport(now, from, &m.Report)
+	case envelope.KindReportResponse:
+		a.receiveResponse(now, from, &m.Response)
+	case envelope.KindComplaint:
+		a.driver.handleComplaint(now, from, &m.Complaint)
+	default:
+		a.complaints.receivePing(from, m.Kind == envelope.KindPong)
 	}
-	a.receiveResponse(now, from, &m.Response)
 	return true
 }
 
@@ -74,6 +98,7 @@ func (a *Agent) receiveResponse(now env.Instant, from env.NodeID, resp *envelope
 	case from:
 		dir.driverNode, dir.driverAddress, a.driverHeard = from, resp.Address, now
 		a.responses++
+		a.responded = now
 	case dir.driverNode: // This driver is already known, but has not responded yet.
 	default:
 		dir.driverNode, dir.driverAddress, a.driverHeard = resp.Leader, resp.Address, now
@@ -110,9 +135,12 @@ func (a *Agent) adopt(now env.Instant, t *placement.State) {
 	if a.dir.table != nil && t.Version <= a.dir.table.Version {
 		return
 	}
+	if a.dir.table == nil {
+		a.reportEarly(now) // A node gets no replicas until the driver knows that it can be reached.
+	}
 	mustFlush := a.dir.setTable(t)
 	a.store.save(a.dir.encoded, mustFlush)
-	a.nextAdvance = now
+	a.mover.next = now
 	a.CreateInitialReplicas()
 	a.levels.raiseGroups()
 	a.dir.updatePeers()
@@ -157,55 +185,4 @@ func (a *Agent) destroyEmptyReplicas() {
 			a.lifecycle.Destroy(r.Group(), r.ID())
 		}
 	}
-}
-
-// advance moves the groups that this node leads towards their targets. It returns when to call it
-// again, which is soon while a move is in progress.
-func (a *Agent) advance(now env.Instant) env.Instant {
-	t := a.dir.table
-	if t == nil {
-		return env.Never
-	}
-	a.levels.raiseGroups()
-	pause := a.cfg.Sharding.ReportEvery
-	for r := range a.replicas.All() {
-		p := t.Partition(uint64(r.Group()))
-		if r.Raft().Role() != raft.Leader || p == nil || p.Group == placement.MetaGroup && a.awaitsInitialMembers(now, r, p) {
-			continue
-		}
-		if !r.Membership().Converge(now, targetOf(t, p)) {
-			// A quiescent leader does not track the progress of its followers, so it must be awake.
-			a.replicas.Use(r).Wake(now, now)
-			pause = min(pause, a.cfg.ElectionTimeout/2)
-		}
-	}
-	return now.Add(pause)
-}
-
-// awaitsInitialMembers reports whether the metadata group would shrink below its initial size only
-// because some initial members had not reported when the cluster was bootstrapped. They may just be
-// late, and become part of the target as soon as they join.
-func (a *Agent) awaitsInitialMembers(now env.Instant, meta *replica.Replica, p *placement.Partition) bool {
-	voters := 0
-	for _, m := range meta.Raft().Configuration().Members {
-		if m.Voter {
-			voters++
-		}
-	}
-	if a.cfg.Start == StartBootstrap {
-		// An initial member that lost its data may be temporarily missing from the configuration.
-		voters = max(voters, len(InitialMetaMembers(a.cfg.Members)))
-	}
-	cfg := &a.cfg.Sharding.Driver
-	return p.Epoch == 1 && len(p.Replicas) < voters && now.Sub(a.driver.since) < max(cfg.DeadAfter, cfg.ExpectFor)
-}
-
-// targetOf converts the target of a group to the form that kv/replica expects.
-func targetOf(t *placement.State, p *placement.Partition) *replica.Target {
-	epoch, nodes := t.Target(p.Group)
-	target := &replica.Target{Epoch: epoch}
-	for _, x := range nodes {
-		target.Nodes = append(target.Nodes, replica.TargetNode{Node: env.NodeID(x.Node), Store: x.Store, Replaced: x.Replaced})
-	}
-	return target
 }

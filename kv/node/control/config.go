@@ -86,6 +86,7 @@ type Config struct {
 	Join        bool
 	Sharding    Sharding
 	Limits      Limits
+	OnDecision  func(what string)
 
 	HeartbeatInterval time.Duration
 	ElectionTimeout   time.Duration

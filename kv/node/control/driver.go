@@ -16,6 +16,7 @@ import (
 // condition that the records are still the same (NODE-15).
 type Driver struct {
 	local
+	dir    *Directory
 	levels *Levels
 	// onRecords receives the records of a bootstrapped cluster each time they have been read.
 	onRecords func(now env.Instant, records *placement.State)
@@ -31,8 +32,9 @@ type Driver struct {
 type leadership struct {
 	planner *placement.Driver
 	term    uint64
-	// since is when this node became the driver.
-	since env.Instant
+	// since is when this node became the driver, and firstTable the version of its table then.
+	since      env.Instant
+	firstTable uint64
 	// records are the records as last read in this term, or nil. stale is set if they must be read
 	// again.
 	records *placement.State
@@ -141,7 +143,8 @@ func (d *Driver) takeOver(now env.Instant, term uint64) {
 	}
 	cfg.ExpectFor = expectFor(&cfg, now.Sub(d.started))
 	d.planner, d.term, d.stale = placement.New(cfg, now), term, true
-	d.reported, d.since = map[uint64]placement.Node{}, now
+	d.reported, d.since, d.firstTable = map[uint64]placement.Node{}, now, d.dir.TableVersion()
+	d.announce("this node now decides about nodes and partitions, and logs why: it leads the metadata group")
 }
 
 // stepDown ends this node's term as driver. Pending requests must be sent again, to the next
@@ -197,6 +200,7 @@ func (d *Driver) writeNext(now env.Instant, meta *replica.Replica) bool {
 		d.finishFirst(err)
 	}
 	txn := d.planner.Step(now, d.records)
+	d.announce(d.planner.Events()...)
 	if txn.Empty() {
 		return false
 	}

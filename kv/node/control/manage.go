@@ -29,6 +29,13 @@ func (o *Operator) ManageNode(req *kvpb.ManageNodeRequest, reply func(*kvpb.Mana
 	}, reply)
 }
 
+// SetReplicas changes the number of replicas, and responds once the change is recorded. It is
+// idempotent.
+func (o *Operator) SetReplicas(req *kvpb.SetReplicasRequest, reply func(*kvpb.ManageNodeResponse)) {
+	change := placement.ReplicaChange{Replicas: int(req.Replicas), Force: req.Force, Seen: req.TableVersion}
+	o.changeRecords(func(s *placement.State) (placement.Txn, error) { return o.driver.planner.SetReplicas(s, change) }, reply)
+}
+
 // changeRecords has the driver write an operator's change, and responds with the outcome.
 func (o *Operator) changeRecords(decide decision, reply func(*kvpb.ManageNodeResponse)) {
 	resp := &kvpb.ManageNodeResponse{}
@@ -41,6 +48,8 @@ func (o *Operator) changeRecords(decide decision, reply func(*kvpb.ManageNodeRes
 		resp.Code, resp.Message = kvpb.Code_NOT_LEADER, errNotDriver.Error()
 		resp.LeaderNode, resp.LeaderAddress = o.dir.driverHint(0)
 	default:
+		// A driver that was replaced must not confirm from old records that nothing needs to change.
+		o.driver.stale = true
 		o.driver.enqueue(pendingChange{decide: decide, done: func(err error) {
 			switch {
 			case err == nil:

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -47,6 +48,7 @@ type Deps struct {
 	Run       RunState
 	Replicas  Replicas
 	Lifecycle Lifecycle
+	Health    *health.Monitor
 	// Gate and Load are described in node.Deps. Both may be nil.
 	Gate LevelGate
 	Load func() int
@@ -66,6 +68,16 @@ func (l *local) leading(g raft.GroupID) *replica.Replica {
 		return r
 	}
 	return nil
+}
+
+// announce passes decisions on to the node's log.
+func (l *local) announce(decisions ...string) {
+	if l.cfg.OnDecision == nil {
+		return
+	}
+	for _, what := range decisions {
+		l.cfg.OnDecision(what)
+	}
 }
 
 // isMember reports whether the node's replica of a group is in a committed configuration.
@@ -92,11 +104,13 @@ func New(cfg Config, deps Deps) (*Plane, error) {
 	l := local{cfg: &cfg, host: deps.Host, run: deps.Run, replicas: deps.Replicas}
 	dir := &Directory{local: l, leaders: map[raft.GroupID]env.NodeID{}}
 	levels := newLevels(l, dir, deps.Gate)
-	driver := &Driver{local: l, levels: levels, started: deps.Host.Now()}
+	driver := &Driver{local: l, dir: dir, levels: levels, started: deps.Host.Now()}
 	agent := &Agent{
 		local: l, dir: dir, levels: levels, driver: driver, lifecycle: deps.Lifecycle,
-		store: tableStore{host: deps.Host, run: deps.Run, engine: deps.Engine},
-		usage: newUsage(deps),
+		store:      tableStore{host: deps.Host, run: deps.Run, engine: deps.Engine},
+		usage:      newUsage(deps),
+		mover:      mover{local: l, dir: dir, levels: levels, driver: driver},
+		complaints: complaints{local: l, dir: dir, monitor: deps.Health, suspects: map[env.NodeID]suspect{}},
 	}
 	driver.onRecords = agent.adopt
 	rejoiner := &Rejoiner{local: l, dir: dir, levels: levels}

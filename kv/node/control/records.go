@@ -81,23 +81,33 @@ func (e *recordsError) Unwrap() error { return e.err }
 func (d *Driver) write(meta *replica.Replica, txn *placement.Txn, onConflict func()) {
 	d.busy = true
 	cmd := machine.Command{Kind: machine.CmdApply, Time: d.host.WallNow(), Ops: txn.MachineOps()}
-	d.replicas.Use(meta).Write(machine.AppendCommand(nil, &cmd), &recordsWrite{driver: d, term: d.term, onConflict: onConflict})
+	d.replicas.Use(meta).Write(machine.AppendCommand(nil, &cmd), &recordsWrite{driver: d, term: d.term, notes: txn.Notes, onConflict: onConflict})
 }
 
 // recordsWrite waits for the outcome of a write of the records.
 type recordsWrite struct {
 	driver     *Driver
 	term       uint64
+	notes      []string
 	onConflict func()
 }
 
 // Written implements replica.Writer.
 func (q *recordsWrite) Written(res *machine.Result) {
-	if q.driver.activeIn(q.term) && res.Status != machine.StatusOK {
+	if res.Status == machine.StatusOK {
+		q.driver.announce(q.notes...)
+	} else if q.driver.activeIn(q.term) {
 		q.onConflict()
 	}
 	q.driver.reread(q.term)
 }
 
 // WriteDropped implements replica.Writer. The next read of the records reveals the outcome.
-func (q *recordsWrite) WriteDropped(replica.Drop) { q.driver.reread(q.term) }
+func (q *recordsWrite) WriteDropped(why replica.Drop) {
+	if why == replica.Unknown {
+		for _, note := range q.notes {
+			q.driver.announce(note + " (unconfirmed: the write was interrupted)")
+		}
+	}
+	q.driver.reread(q.term)
+}

@@ -15,17 +15,20 @@ import (
 // often, and rotate through the nodes that may know it.
 func (a *Agent) report(now env.Instant) {
 	dir, every := a.dir, a.cfg.Sharding.ReportEvery
-	a.usage.measureSizes()
+	complaint := a.measure(now)
 	a.destroyEmptyReplicas()
 	if dir.driverNode != 0 && now.Sub(a.driverHeard) > 3*every {
 		dir.driverNode = 0
 	}
 	r := a.ownReport()
-	a.nextReport = now.Add(every)
+	a.reported, a.nextReport = now, a.nextMeasurement
 	if meta := a.replicas.Replica(placement.MetaGroup); meta != nil {
 		if meta.Raft().Role() == raft.Leader {
 			dir.driverNode, a.driverHeard = a.cfg.ID, now
 			resp := a.driver.handleReport(now, &r)
+			if complaint != nil {
+				a.driver.handleComplaint(now, a.cfg.ID, complaint)
+			}
 			a.noteLeaders(resp.Leaders)
 			for _, g := range resp.Gone {
 				a.lifecycle.Destroy(raft.GroupID(g.Group), raft.ReplicaID(g.Replica))
@@ -42,14 +45,30 @@ func (a *Agent) report(now env.Instant) {
 	to := dir.driverNode
 	if to == 0 || to == a.cfg.ID {
 		to = a.nextCandidate()
-		a.nextReport = now.Add(min(every, a.cfg.ElectionTimeout))
+		a.nextReport = min(a.nextReport, now.Add(a.cfg.ElectionTimeout))
 	}
 	if to != 0 {
 		if !dir.recorded() {
 			a.levels.sendReadiness(to) // The driver needs it before it admits the node.
 		}
 		a.host.Send(to, env.ChannelControl, envelope.AppendReport(nil, &r))
+		if complaint != nil {
+			a.host.Send(to, env.ChannelControl, envelope.AppendComplaint(nil, complaint))
+		}
 	}
+}
+
+// measure does the work that is due once per report interval, however often the node reports. It
+// returns the complaint to send, or nil.
+func (a *Agent) measure(now env.Instant) *placement.Complaint {
+	every := a.cfg.Sharding.ReportEvery
+	if now < a.nextMeasurement {
+		return nil
+	}
+	a.nextMeasurement = now.Add(every)
+	a.usage.measureSizes()
+	a.usage.measureLoad()
+	return a.complaints.next(now, a.driver.active() || a.responses > 0 && now.Sub(a.responded) <= reportRounds*every)
 }
 
 // nextCandidate returns the next node to ask for the driver. It alternates between the nodes that

@@ -86,6 +86,7 @@ func (o *Operator) describeProgress(resp *kvpb.PlacementResponse, nodes map[uint
 		p := &state.Nodes[i]
 		if x := nodes[p.ID]; x != nil {
 			x.Alive, x.Dead, x.SilentMs = p.Heard && !p.Dead, p.Dead, uint64(p.Silent/time.Millisecond)
+			x.Obstacle, x.ProbationMs = p.Obstacle.String(), uint64(p.Probation/time.Millisecond)
 		}
 	}
 	resp.LeftMs = uint64(max(state.Left, 0) / time.Millisecond)

@@ -34,21 +34,22 @@ func newUsage(deps Deps) usage {
 	return usage{host: deps.Host, replicas: deps.Replicas, sizer: sizer, sampleLoad: deps.Load, sizes: map[raft.GroupID]uint64{}}
 }
 
-// averageLoad samples the load and returns its moving average, so that a brief spike does not move
-// leaders.
-func (u *usage) averageLoad() int {
+// measureLoad is called once per report interval, and samples the load.
+func (u *usage) measureLoad() {
 	if u.sampleLoad == nil {
-		return 0
+		return
 	}
 	if load := u.sampleLoad(); load == 0 || u.loadSum == 0 {
 		u.loadSum = load * loadReports
 	} else {
 		u.loadSum += load - u.loadSum/loadReports
 	}
-	return u.loadSum / loadReports
 }
 
-// measureSizes is called for each report, and starts a measurement when one is due.
+// averageLoad returns the moving average of the load, so that a brief spike does not move leaders.
+func (u *usage) averageLoad() int { return u.loadSum / loadReports }
+
+// measureSizes is called once per report interval, and starts a measurement when one is due.
 func (u *usage) measureSizes() {
 	u.reports++
 	if u.sizer == nil || u.measuring || u.reports%sizesEvery != 1 {

@@ -53,6 +53,11 @@ const (
 	KindProbe Kind = 13
 	// KindShortage carries the sender's health.Shortage. Older versions drop it.
 	KindShortage Kind = 14
+	// KindComplaint carries a placement.Complaint to the placement driver. Older versions drop it.
+	KindComplaint Kind = 15
+	// KindPing asks for a KindPong. Neither has any contents, and older versions drop both.
+	KindPing Kind = 16
+	KindPong Kind = 17
 )
 
 // Limits of the lists and strings in a message.
@@ -201,6 +206,7 @@ type Message struct {
 	Readiness Readiness
 	Probe     health.Probe
 	Shortage  health.Shortage
+	Complaint placement.Complaint
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
 	Chunk transfer.Chunk
 	Ack   transfer.Ack
@@ -251,6 +257,9 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Probe = health.Probe{Response: r.Upto(1) == 1, Sent: env.Instant(r.Number()), Delay: time.Duration(r.Number())}
 	case KindShortage:
 		m.Shortage = health.Shortage(r.Upto(uint64(health.Exhausted)))
+	case KindComplaint:
+		m.Complaint = decodeComplaint(&r)
+	case KindPing, KindPong:
 	case KindTxn:
 		m.Txn = r.Rest()
 		return m, nil

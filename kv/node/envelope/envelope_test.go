@@ -90,6 +90,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendReadiness(nil, Readiness{Store: 300, Supported: 2, Accepted: 1, Lowest: 1}))
 	f.Add(AppendShortage(nil, health.Critical))
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
+	f.Add(AppendComplaint(nil, &placement.Complaint{Store: 300, Own: placement.Full, Unreachable: []uint64{2, 5}}))
+	f.Add(AppendPing(nil, true))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
 	f.Add(AppendLeaderChecks(nil, KindLeaderCheck, []LeaderCheck{{Group: 1, Generation: 0, Term: 2, Round: 300}, {Group: 2, Generation: 1, Term: 3, Round: 4}}))
 	f.Add([]byte{Version})
@@ -136,6 +138,10 @@ func reencode(d *Message) []byte {
 		return AppendReadiness(nil, d.Readiness)
 	case d.Kind == KindShortage:
 		return AppendShortage(nil, d.Shortage)
+	case d.Kind == KindComplaint:
+		return AppendComplaint(nil, &d.Complaint)
+	case d.Kind == KindPing, d.Kind == KindPong:
+		return AppendPing(nil, d.Kind == KindPong)
 	case d.Kind == KindProbe:
 		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:
