@@ -88,7 +88,7 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 	for _, sub := range shows {
 		sub.Flags().DurationVar(&s.Timeout, "timeout", connect.RequestTimeout, connect.RequestTimeoutHelp)
 	}
-	moves, changes := []*cobra.Command{node.remove(), node.drain()}, []*cobra.Command{node.undrain(), node.weight(), node.zone(), node.upgrade()}
+	moves, changes := []*cobra.Command{node.remove(), node.drain(), node.replicas()}, []*cobra.Command{node.undrain(), node.weight(), node.zone(), node.upgrade()}
 	members := []*cobra.Command{member.add(), member.promote(), member.demote(), member.priority(), member.transfer()}
 	for help, subs := range map[string][]*cobra.Command{
 		"with --watch: stop after this time without progress":               {rebalance},

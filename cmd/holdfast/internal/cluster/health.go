@@ -104,6 +104,8 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 		}
 		switch {
 		case n.State == stateRemoved:
+		case n.obstructed() && n.Obstacle == healthUnreachable:
+			n.Health = healthUnreachable
 		case n.Dead:
 			n.Health = healthDead
 		case n.silent():
@@ -148,15 +150,4 @@ func (n PlacedNode) MarshalJSON() ([]byte, error) {
 		n.State = n.Health
 	}
 	return json.Marshal(plain(n))
-}
-
-// spare reports whether every group keeps a majority if any one node fails.
-func (p *Placement) spare() bool {
-	for i := range p.Groups {
-		g := &p.Groups[i]
-		if healthy := len(g.Holds) - len(g.Behind); g.Leader == 0 || healthy-1 <= len(g.Holds)/2 {
-			return false
-		}
-	}
-	return len(p.Groups) > int(p.Partitions)
 }

@@ -60,6 +60,14 @@ func (m *Mover) Manage(ctx context.Context, what string, req *kvpb.ManageNodeReq
 
 // manage is like Manage, but also returns the reason if the cluster rejects the change.
 func (m *Mover) manage(ctx context.Context, what string, req *kvpb.ManageNodeRequest) (refusal string, err error) {
+	return m.request(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
+		resp, err := c.ManageNode(ctx, req)
+		return replyOf(resp, resp.GetCode() == kvpb.Code_OK), err // done when recorded
+	})
+}
+
+// request repeats a call until the driver has recorded or rejected it.
+func (m *Mover) request(ctx context.Context, what string, ask call) (refusal string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(m.StallTimeout, callTimeout))
 	defer cancel()
 	o := newOperator(m.Endpoints)
@@ -68,10 +76,7 @@ func (m *Mover) manage(ctx context.Context, what string, req *kvpb.ManageNodeReq
 			m.Say(a.message, what+": "+a.message)
 		}
 	}
-	a, err := o.run(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
-		resp, err := c.ManageNode(ctx, req)
-		return replyOf(resp, resp.GetCode() == kvpb.Code_OK), err // done when recorded
-	})
+	a, err := o.run(ctx, what, ask)
 	if a.code == kvpb.Code_INVALID {
 		refusal = a.message
 	}

@@ -205,7 +205,8 @@ type sendTracker struct{ sent atomic.Bool }
 type question struct{}
 
 func (w *sendTracker) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
-	return context.WithValue(ctx, question{}, info.FullMethodName == kvpb.Cluster_Status_FullMethodName)
+	return context.WithValue(ctx, question{}, info.FullMethodName == kvpb.Cluster_Status_FullMethodName ||
+		info.FullMethodName == kvpb.Cluster_Placement_FullMethodName)
 }
 
 func (w *sendTracker) HandleRPC(ctx context.Context, s stats.RPCStats) {

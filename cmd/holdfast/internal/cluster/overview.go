@@ -163,7 +163,7 @@ func (p *Placement) replicaCells(g *PlacedGroup) []ReplicaCell {
 
 // troubled reports whether the node is down, or cannot be reached.
 func (n *PlacedNode) troubled() bool {
-	return n.Dead || n.silent() || n.Health != "" && n.Health != healthOK
+	return n.Dead || n.silent() || n.obstructed() || n.Health != "" && n.Health != healthOK
 }
 
 func (n *PlacedNode) row() NodeRow {

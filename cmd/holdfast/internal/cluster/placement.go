@@ -46,13 +46,17 @@ type PlacedNode struct {
 	// Alive is set if the node has reported to the driver and is not dead. SilentMS is the time
 	// since its last heartbeat.
 	Alive *bool `json:"alive,omitempty"`
-	// Dead is set if the node has been silent for so long that its replicas are rebuilt on other
-	// nodes.
+	// Dead is set if the node has been silent, or has had an obstacle, for so long that its replicas
+	// are rebuilt on other nodes.
 	Dead     bool    `json:"dead,omitempty"`
 	SilentMS *uint64 `json:"silent_ms,omitempty"`
 	// Forced is set if the node is drained by force, and so drops replicas that no other node can
 	// take.
 	Forced bool `json:"forced,omitempty"`
+	// Obstacle is "unreachable", "stalled" or "full" if the node reports, but cannot take replicas.
+	Obstacle string `json:"obstacle,omitempty"`
+	// ProbationMS is how much longer a node that was dead gets no new replicas.
+	ProbationMS uint64 `json:"probation_ms,omitempty"`
 }
 
 // PlacedGroup is a partition, or the metadata group.
@@ -84,6 +88,7 @@ func placementOf(r *kvpb.PlacementResponse) *Placement {
 		is := PlacedNode{Node: n.Node, Address: n.Address, State: n.State, Weight: n.Weight, Zone: n.Zone, Wanted: n.Wanted, Leads: n.Led}
 		if r.Driver && n.State != stateRemoved {
 			is.Held, is.Alive, is.Dead, is.SilentMS, is.Forced = &n.Held, &n.Alive, n.Dead, &n.SilentMs, n.Forced
+			is.Obstacle, is.ProbationMS = n.Obstacle, n.ProbationMs
 		}
 		p.Nodes = append(p.Nodes, is)
 	}
@@ -129,8 +134,21 @@ const silentAfterMS = 3000
 
 func (n *PlacedNode) silent() bool { return n.SilentMS != nil && *n.SilentMS >= silentAfterMS }
 
+// obstructed reports whether the node reports, but cannot take replicas.
+func (n *PlacedNode) obstructed() bool { return n.Obstacle != "" && !n.silent() }
+
 // usable reports whether the node should hold its share of the replicas.
 func (n *PlacedNode) usable() bool { return n.State == stateUp && !n.Dead }
+
+// inService counts the nodes that have not been removed.
+func inService(nodes []PlacedNode) (n int) {
+	for i := range nodes {
+		if nodes[i].State != stateRemoved {
+			n++
+		}
+	}
+	return n
+}
 
 // usable counts the nodes that should hold their share, apart from one node, which may be 0.
 func (p *Placement) usable(without uint64) (n int) {
@@ -153,6 +171,8 @@ func (p *Placement) full(id uint64) bool {
 func (n *PlacedNode) shown() string {
 	word := ""
 	switch {
+	case n.obstructed():
+		word = n.Obstacle
 	case n.Dead:
 		word = healthDead
 	case n.silent():

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
@@ -48,14 +49,53 @@ func (p *Placement) problems() []Problem {
 			out = append(out, x)
 		}
 	}
-	if n := p.usable(0); n < int(p.Replicas) && p.known() {
-		out = append(out, Problem{Text: fmt.Sprintf("replication factor is %d but only %s available: add a node (`holdfast server --join`)",
-			p.Replicas, plural.Of(n, "node")+plural.Form(n, " is", " are"))})
+	if text := p.tooFewNodes(); text != "" {
+		out = append(out, Problem{Text: text})
 	}
-	add(placement.PhaseUnderReplicated, "under-replicated: %s",
-		"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")
+	if p.growing() {
+		add(placement.PhaseUnderReplicated, fmt.Sprintf("growing to %d replicas: %%s", p.Replicas), "wait: `holdfast cluster rebalance --watch`")
+	} else {
+		add(placement.PhaseUnderReplicated, "under-replicated: %s",
+			"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")
+	}
 	add(placement.PhaseCreating, "not created yet: %s", "start all nodes of the new cluster with `holdfast server`")
 	add(placement.PhaseUnknown, "state unknown, the leader does not respond: %s", "`holdfast status` shows each node: restart the node that does not respond")
+	return out
+}
+
+// tooFewNodes describes that the nodes are too few for all replicas, or returns "". A cluster that
+// has only one node is taken to be meant that way.
+func (p *Placement) tooFewNodes() string {
+	usable, all := p.usable(0), inService(p.Nodes)
+	if !p.known() || usable >= int(p.Replicas) || all == 1 {
+		return ""
+	}
+	text := fmt.Sprintf("replication factor is %d but only %s available: add a node (`holdfast server --join`)",
+		p.Replicas, plural.Of(usable, "node")+plural.Form(usable, " is", " are"))
+	if all == 2 && usable == 2 {
+		text += "; until then a majority needs both nodes, so the cluster stops if either node fails"
+	}
+	return text
+}
+
+// growing reports whether the partitions lack replicas only because they are still getting them.
+func (p *Placement) growing() bool {
+	return p.usable(0) >= int(p.Replicas) && !slices.ContainsFunc(p.Nodes, func(n PlacedNode) bool { return n.troubled() }) &&
+		!slices.ContainsFunc(p.Groups, func(g PlacedGroup) bool {
+			return g.Phase == placement.PhaseUnderReplicated.String() && (g.Metadata || len(g.Behind) > 0 || len(g.Wanted) >= int(p.Replicas))
+		})
+}
+
+// warnings lists what ends by itself, or may be intended.
+func (p *Placement) warnings() (out []string) {
+	for i := range p.Nodes {
+		if n := &p.Nodes[i]; n.ProbationMS > 0 && n.usable() && !n.troubled() {
+			out = append(out, fmt.Sprintf("node %d was considered dead, and gets no new replicas for another %s", n.Node, roughly(n.ProbationMS)))
+		}
+	}
+	if p.Replicas%2 == 0 {
+		out = append(out, fmt.Sprintf("%d replicas tolerate no more failures than %d: see `holdfast cluster replicas --help`", p.Replicas, p.Replicas-1))
+	}
 	return out
 }
 
@@ -92,14 +132,18 @@ func (p *Placement) trouble(n *PlacedNode) Problem {
 	switch {
 	case n.State == stateDraining && p.known() && p.leftOn(n.Node).nothing():
 		return Problem{} // it is not needed, and may be switched off
+	case n.obstructed():
+		return p.obstruction(n)
 	case n.Dead && p.leftOn(n.Node).nothing():
 		return Problem{Text: fmt.Sprintf("node %d is down (last heartbeat %s ago) and holds no replicas: restart it, or run `holdfast cluster remove %d --force`",
 			n.Node, roughly(*n.SilentMS), n.Node)}
 	case n.Dead:
-		return Problem{
-			fmt.Sprintf("node %d is down (last heartbeat %s ago); its replicas are being rebuilt on other nodes, capacity permitting", n.Node, roughly(*n.SilentMS)),
-			fmt.Sprintf("%s; if it is permanently lost, run `holdfast cluster remove %d --force`", restart, n.Node),
+		fate, needed := p.fateOfReplicas(n)
+		fix := fmt.Sprintf("%s; if it is permanently lost, run `holdfast cluster remove %d --force`", restart, n.Node)
+		if needed {
+			fix = restart + "; if it is permanently lost, use `holdfast recover` or a backup"
 		}
+		return Problem{fmt.Sprintf("node %d is down (last heartbeat %s ago); %s", n.Node, roughly(*n.SilentMS), fate), fix}
 	case n.silent():
 		return Problem{fmt.Sprintf("node %d is silent (last heartbeat %s ago)", n.Node, roughly(*n.SilentMS)), restart}
 	case n.Health == healthUnreachable:
@@ -111,6 +155,49 @@ func (p *Placement) trouble(n *PlacedNode) Problem {
 		return Problem{fmt.Sprintf("node %d does not respond at %s", n.Node, n.Address), restart}
 	}
 	return Problem{}
+}
+
+// obstruction is the problem of a node that reports, but cannot take replicas.
+func (p *Placement) obstruction(n *PlacedNode) Problem {
+	consequence := "it gets no new replicas"
+	if n.Dead && p.leftOn(n.Node).holds() == "" {
+		consequence = "other nodes take its share"
+	} else if n.Dead {
+		consequence, _ = p.fateOfReplicas(n)
+	}
+	if n.Obstacle != healthUnreachable {
+		return Problem{fmt.Sprintf("the disk of node %d is %s; %s", n.Node, n.Obstacle, consequence), "`holdfast status` shows the node's disk"}
+	}
+	return Problem{
+		fmt.Sprintf("node %d is unreachable: it reports, but other nodes cannot reach it at %s; %s", n.Node, n.Address, consequence),
+		"restart it with the right `holdfast server --advertise`, or open its port",
+	}
+}
+
+// fateOfReplicas says what becomes of the replicas of a dead node. needed is set if some partitions
+// cannot do without it.
+func (p *Placement) fateOfReplicas(n *PlacedNode) (fate string, needed bool) {
+	only, noMajority := 0, 0
+	for i := range p.Groups {
+		g := &p.Groups[i]
+		live := slices.DeleteFunc(slices.Clone(g.Wanted), func(id uint64) bool { x := p.node(id); return x == nil || x.Dead })
+		switch {
+		case g.Metadata || !slices.Contains(g.Wanted, n.Node):
+		case len(g.Wanted) == 1:
+			only++
+		case len(live) <= len(g.Wanted)/2:
+			noMajority++
+		}
+	}
+	switch {
+	case only > 0:
+		return fmt.Sprintf("it has the only copy of %s, which cannot be rebuilt: keep its disk", plural.Of(only, "partition")), true
+	case noMajority > 0:
+		return fmt.Sprintf("the replicas of %s cannot be rebuilt without a majority: keep its disk", plural.Of(noMajority, "partition")), true
+	case p.usable(0) < int(p.Replicas):
+		return "its replicas cannot be rebuilt until another node joins", false
+	}
+	return "its replicas are being rebuilt on other nodes", false
 }
 
 // in names the groups that are in a phase. It returns "" if there are none.

@@ -84,8 +84,9 @@ func TestFullDisksAndExpiringCertificatesAreProblems(t *testing.T) {
 	require.Equal(t, "the disk of node 1 is nearly full: 4.0 GiB of 100.0 GiB free", o.Problems[0].Text)
 	require.Contains(t, o.Problems[1].Text, "node 2 is nearly full")
 	require.Regexp(t, `expires soon: [-\d]+ \(in 3 days\) on node 2$`, o.Problems[2].Text)
-	require.Len(t, o.Warnings, 1)
+	require.Len(t, o.Warnings, 2)
 	require.Contains(t, o.Warnings[0], "node 1")
+	require.Contains(t, o.Warnings[1], "2 replicas")
 	require.Equal(t, []Level{LevelWarning, LevelBad}, []Level{o.Nodes[0].Certificate.Level, o.Nodes[1].Certificate.Level})
 	require.Empty(t, o.Health)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,11 +31,14 @@ type Summary struct {
 	// Warnings lists what does not keep the cluster from working, such as slow nodes.
 	Warnings []string `json:"warnings,omitempty"`
 	// Spare is set if any one node can stop without a partition becoming unavailable.
-	Spare     bool         `json:"spare"`
-	Progress  Progress     `json:"progress"`
-	Metadata  *PlacedGroup `json:"metadata,omitempty"`
-	Nodes     []PlacedNode `json:"nodes"`
-	Keyspaces []Keyspace   `json:"keyspaces,omitempty"`
+	Spare bool `json:"spare"`
+	// ToleratedFailures is how many more nodes can fail. It is missing if that is unknown, or if a
+	// partition is unavailable.
+	ToleratedFailures *int         `json:"tolerated_failures,omitempty"`
+	Progress          Progress     `json:"progress"`
+	Metadata          *PlacedGroup `json:"metadata,omitempty"`
+	Nodes             []PlacedNode `json:"nodes"`
+	Keyspaces         []Keyspace   `json:"keyspaces,omitempty"`
 
 	survey keyspaceSurvey
 }
@@ -63,12 +67,13 @@ func summarize(p *Placement, reports []nodestatus.Report) *Summary {
 	out.found = append(out.found, stalledOrOverloaded(reports)...)
 	out.found = append(out.found, problems...)
 	// The problems of keyspaces do not make it unsafe to stop a node.
-	out.Spare = len(out.found) == 0 && p.spare()
+	out.ToleratedFailures = p.toleratedFailures()
+	out.Spare = len(out.found) == 0 && out.ToleratedFailures != nil && *out.ToleratedFailures > 0
 	out.survey = surveyKeyspaces(reports, int(p.Partitions))
 	out.Keyspaces = out.survey.all
 	out.found = append(out.found, out.survey.problems()...)
 	out.Problems = texts(out.found)
-	out.Warnings = append(nodestatus.Warnings(reports, time.Now()), out.survey.warnings()...)
+	out.Warnings = slices.Concat(nodestatus.Warnings(reports, time.Now()), p.warnings(), out.survey.warnings())
 	return out
 }
 
@@ -116,6 +121,8 @@ func (s *Summary) print(w io.Writer) error {
 	}
 	if health := s.health(); health != "" {
 		fmt.Fprintf(&text, "health      %s\n", health)
+	} else if tolerance := s.tolerance(); tolerance != "" {
+		fmt.Fprintf(&text, "tolerance   %s\n", tolerance)
 	}
 	fmt.Fprintf(&text, "nodes       %s\n", s.states())
 	if s.Driver != 0 {
@@ -143,29 +150,8 @@ func (s *Summary) print(w io.Writer) error {
 
 // size describes the numbers of nodes, partitions and replicas.
 func (s *Summary) size() string {
-	return fmt.Sprintf("%s, %s, %s each", plural.Of(s.inService(), "node"),
+	return fmt.Sprintf("%s, %s, %s each", plural.Of(inService(s.Nodes), "node"),
 		plural.Of(int(s.Partitions), "partition"), plural.Of(int(s.Replicas), "replica"))
-}
-
-// health describes the fault tolerance of a cluster without problems. It returns "" if the cluster
-// has problems.
-func (s *Summary) health() string {
-	switch {
-	case len(s.Problems) > 0:
-		return ""
-	case s.Spare:
-		return "ok: any one node can fail"
-	}
-	return "ok, but if a node fails, some partitions are unavailable until it is back"
-}
-
-func (s *Summary) inService() (n int) {
-	for i := range s.Nodes {
-		if s.Nodes[i].State != stateRemoved {
-			n++
-		}
-	}
-	return n
 }
 
 // states counts the nodes by state.

@@ -36,7 +36,7 @@ func TestSummaryHasTheProblemsFirst(t *testing.T) {
 		"problem     node 8: waiting to hear from the other nodes of its cluster\n"+
 		"problem     no leader for partition 4: restart the nodes that hold its replicas\n"+
 		"problem     node 2 is silent (last heartbeat 4s ago)\n"+
-		"problem     node 3 is down (last heartbeat 6m40s ago); its replicas are being rebuilt on other nodes, capacity permitting\n"+
+		"problem     node 3 is down (last heartbeat 6m40s ago); the replicas of 1 partition cannot be rebuilt without a majority: keep its disk\n"+
 		"problem     replication factor is 3 but only 2 nodes are available: add a node (`holdfast server --join`)\n"+
 		"problem     under-replicated: partition 3\n"+
 		"nodes       2 up, 1 silent, draining, 1 dead\n"+

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,6 +62,8 @@ type listed struct {
 	Quota        int64  `json:"quota"`
 	RetentionMs  int64  `json:"retention_ms"`
 	Full         bool   `json:"full"`
+	// SharesWith names the other keyspaces of its partition, in a sharded cluster.
+	SharesWith []string `json:"shares_partition_with,omitempty"`
 }
 
 // list returns the keyspace with a name, or all keyspaces in order if name is empty.
@@ -86,7 +89,7 @@ func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
 			for _, k := range reply.Summaries {
 				if name == "" || k.Name == name {
 					all = append(all, listed{
-						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full,
+						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full, nil,
 					})
 				}
 			}
@@ -122,8 +125,9 @@ func (s *commands) listCommand() *cobra.Command {
 		Short: "List keyspaces",
 		Long: "List the keyspaces that have been served or written to. SIZE counts the current keys and values, and HISTORY what\n" +
 			"a compaction can free. A keyspace is FULL while the two reach its QUOTA, and RETENTION is how long it keeps its\n" +
-			"history. A keyspace that is LOADING serves no clients until its import or update has finished. With\n" +
-			"-o raw only the names are printed.",
+			"history. A keyspace that is LOADING serves no clients until its import or update has finished. SHARES WITH\n" +
+			"names the other keyspaces of its partition, with which it competes for one log and one leader. With -o raw only the\n" +
+			"names are printed.",
 		Example: "  holdfast keyspace list",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -131,9 +135,33 @@ func (s *commands) listCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			noteSharing(all)
 			return s.print(all)
 		},
 	}
+}
+
+// noteSharing tells each keyspace which others are in its partition. They share its log and its
+// leader, so a busy one slows down the others.
+func noteSharing(all []listed) {
+	names := map[uint64][]string{}
+	for _, k := range all {
+		names[k.Partition] = append(names[k.Partition], k.Name)
+	}
+	for i := range all {
+		if k := &all[i]; k.Partition != 0 {
+			k.SharesWith = slices.DeleteFunc(slices.Clone(names[k.Partition]), func(name string) bool { return name == k.Name })
+		}
+	}
+}
+
+// sharing names the first few keyspaces of SharesWith.
+func (k *listed) sharing() string {
+	const most = 3
+	if n := len(k.SharesWith); n > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(k.SharesWith[:most], ", "), n-most)
+	}
+	return strings.Join(k.SharesWith, ", ")
 }
 
 func (s *commands) print(all []listed) error {
@@ -147,12 +175,12 @@ func (s *commands) print(all []listed) error {
 	case len(all) == 0:
 		s.streams.Talk("No keyspaces found.")
 	default:
-		const header = "NAME\tPARTITION\tREVISION\tCOMPACTED\tKEYS\tLEASES\tSIZE\tHISTORY\tQUOTA\tRETENTION\tFULL\tLOADING"
+		const header = "NAME\tPARTITION\tREVISION\tCOMPACTED\tKEYS\tLEASES\tSIZE\tHISTORY\tQUOTA\tRETENTION\tFULL\tLOADING\tSHARES WITH"
 		yes := map[bool]string{true: "yes"}
 		return style.Table(s.streams.Out, header, func(row func(cells ...any)) {
 			for _, k := range all {
 				row(k.Name, style.NonZero(k.Partition), k.Revision, style.NonZero(uint64(k.Compacted)), style.Count(k.Keys), style.Count(k.Leases),
-					style.Size(k.Bytes), style.Size(k.HistoryBytes), formatQuota(k.Quota), formatRetention(k.RetentionMs), yes[k.Full], yes[k.Loading])
+					style.Size(k.Bytes), style.Size(k.HistoryBytes), formatQuota(k.Quota), formatRetention(k.RetentionMs), yes[k.Full], yes[k.Loading], k.sharing())
 			}
 		})
 	}
