@@ -109,6 +109,11 @@ func (c *Cluster) ManageNode(number int, req *kvpb.ManageNodeRequest, reply func
 	c.inject(number, func(m *Member) { m.Node.ManageNode(req, reply) })
 }
 
+// SetReplicas hands an operator's request to a node that runs, as one of its inputs.
+func (c *Cluster) SetReplicas(number int, req *kvpb.SetReplicasRequest, reply func(*kvpb.ManageNodeResponse)) {
+	c.inject(number, func(m *Member) { m.Node.SetReplicas(req, reply) })
+}
+
 // OrderDestruction orders a running node, as one of its inputs, to destroy all its replicas. The
 // order comes from a node that does not have the metadata group according to the receiver's table:
 // either another node of the cluster, or an unknown node. choice selects among them. done is called

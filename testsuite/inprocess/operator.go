@@ -18,7 +18,7 @@ import (
 var changes = map[plan.FaultKind]func(*fault){
 	plan.AddNode: changeMembers, plan.RemoveNode: changeMembers, plan.Promote: changeMembers, plan.Demote: changeMembers,
 	plan.Replace: changeMembers, plan.TransferLeader: changeMembers,
-	plan.Join: join,
+	plan.Join: join, plan.SetReplicas: setReplicas,
 	plan.Drain: func(f *fault) {
 		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN})
 		if f.Param == 1 {
@@ -152,6 +152,18 @@ func (f *fault) manage(req *kvpb.ManageNodeRequest) {
 	req.Node = uint64(f.Target)
 	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		resp, err := c.ManageNode(ctx, req)
+		return err == nil && resp.Code == kvpb.Code_OK
+	}))
+}
+
+// setReplicas requests a number of replicas, based on the driver's current table.
+func setReplicas(f *fault) {
+	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+		table, err := c.Placement(ctx, &kvpb.PlacementRequest{})
+		if err != nil {
+			return false
+		}
+		resp, err := c.SetReplicas(ctx, &kvpb.SetReplicasRequest{Replicas: uint32(f.Param), Force: true, TableVersion: table.TableVersion})
 		return err == nil && resp.Code == kvpb.Code_OK
 	}))
 }

@@ -347,7 +347,7 @@ func (c *recovered) admit(ctx context.Context) error {
 		return err
 	}
 	votes := slices.ContainsFunc(st.Groups, func(g *kvpb.GroupStatus) bool { return slices.Contains(g.Voters, st.Node) })
-	if st.TableVersion == 0 || !votes && c.Plan.Sharding.Replicas > len(c.survivors) {
+	if st.TableVersion == 0 || !votes && c.Plan.LeastReplicas() > len(c.survivors) {
 		return errors.New("the new node has no replica")
 	}
 	return nil

@@ -63,7 +63,7 @@ func (c *settingsCheck) compare(table *kvpb.PlacementResponse, n *kvpb.PlacedNod
 		changed   bool
 	}{
 		{"partitions", int(table.Partitions), cfg.Partitions, false},
-		{"replicas", int(table.Replicas), cfg.Replicas, false},
+		{"replicas", int(table.Replicas), cfg.Replicas, c.run.Plan.Has(plan.SetReplicas)},
 		{"address", n.Address, cfg.Members[cfg.Node], false},
 		{"zone", n.Zone, cfg.Zone, c.run.Plan.Has(plan.Rezone)},
 		{"weight", n.Weight, cmp.Or(cfg.Weight, hashing.DefaultWeight), c.run.Plan.Has(plan.Reweight)},

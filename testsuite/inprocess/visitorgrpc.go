@@ -143,6 +143,9 @@ func (g *grpcVisitor) operatorCalls() []action {
 		{"Cluster.Status", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Status(ctx, &kvpb.StatusRequest{})) }},
 		{"Cluster.Placement", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Placement(ctx, &kvpb.PlacementRequest{})) }},
 		{"Cluster.Recent", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Recent(ctx, &kvpb.RecentRequest{})) }},
+		{"Cluster.SetReplicas", access.Operate, func(ctx context.Context) error {
+			return errorOf(g.cluster.SetReplicas(ctx, &kvpb.SetReplicasRequest{})) // 0 replicas change nothing
+		}},
 		{"Cluster.ManageNode", access.Operate, func(ctx context.Context) error {
 			return errorOf(g.cluster.ManageNode(ctx, &kvpb.ManageNodeRequest{Node: noSuchNode, Action: kvpb.NodeAction_UNDRAIN}))
 		}},

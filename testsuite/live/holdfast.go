@@ -190,6 +190,8 @@ func (h *Holdfast) Change(ctx context.Context, f *plan.Fault, id uint64) (undo f
 		return nil, h.operate(ctx, "weight", node, fmt.Sprint(f.Param))
 	case plan.Rezone:
 		return nil, h.operate(ctx, "zone", node, fmt.Sprintf("z%d", f.Param))
+	case plan.SetReplicas:
+		return nil, h.operate(ctx, "replicas", fmt.Sprint(f.Param), "--force", "--no-wait")
 	case plan.Drain:
 		if f.Param == 1 {
 			undo = func(ctx context.Context) error { return h.operate(ctx, "undrain", node) }

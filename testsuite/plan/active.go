@@ -28,6 +28,8 @@ type Nemesis interface {
 	// changes of nodes, one after the other, until each is recorded. Each success is an effect.
 	Join(a *ActiveFault)
 	Manage(a *ActiveFault, requests ...*kvpb.ManageNodeRequest)
+	// SetReplicas requests a number of replicas until it is recorded, which is the effect.
+	SetReplicas(a *ActiveFault)
 	// OrderDestruction orders the target repeatedly to destroy its replicas, in the name of a node
 	// that must not. Each order that it receives is an effect.
 	OrderDestruction(a *ActiveFault)

@@ -62,6 +62,8 @@ var (
 		{"sharded/lost-disks", (*Plan).drawLostDisks},
 		{"sharded/outsiders", (*Plan).drawOutsiders},
 		{"sharded/table-crashes", (*Plan).drawTableCrashes},
+		{"sharded/deaf-nodes", (*Plan).drawDeafNodes},
+		{"sharded/replicas", (*Plan).drawReplicaChanges},
 	}
 )
 

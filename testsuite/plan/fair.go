@@ -81,6 +81,8 @@ func (p *Plan) fairSharding() error {
 	switch leaving := p.emptied(); {
 	case leaving > 0 && p.Nodes-leaving < p.staying():
 		return fmt.Errorf("plan: %d of %d nodes leave, %d must stay", leaving, p.Nodes, p.staying())
+	case h.StayDeaf && !p.toleratesDeafVoters():
+		return fmt.Errorf("plan: a voter that stays deaf needs pre-vote and check-quorum")
 	case h.ExpectFor < 8*h.ReportEvery:
 		return fmt.Errorf("plan: initial members are given up after %v, before they can report", h.ExpectFor)
 	case lost > 0 && (h.DeadAfter < p.HealAt || h.ExpectFor < 4*p.HealAt):

@@ -28,7 +28,7 @@ var (
 
 // Kinds are all kinds of faults, in a fixed order.
 func Kinds() []FaultKind {
-	return slices.Concat(single, swarm, memberChanges, ClientFaults, rare, nodeChanges, controlFaults)
+	return slices.Concat(single, swarm, memberChanges, ClientFaults, rare, nodeChanges, controlFaults, []FaultKind{SetReplicas})
 }
 
 // ScheduleFaults draws successive faults until end, with a mean interval. The first one begins no

@@ -119,6 +119,11 @@ type Sharding struct {
 	// HealAt.
 	GatherAfter time.Duration `json:"gather_after,omitempty"`
 	Busy        float64       `json:"busy,omitempty"`
+	// DeafSpare makes the first spare node unreachable for other nodes, as a wrong address does.
+	// StayDeaf keeps the nodes of StayDead running after HealAt, but makes them unreachable in the
+	// same way. Neither ever heals, and only the simulation has them.
+	DeafSpare bool `json:"deaf_spare,omitempty"`
+	StayDeaf  bool `json:"stay_deaf,omitempty"`
 }
 
 // Sharded reports whether the cluster has partitions.

@@ -100,5 +100,5 @@ func (p *Plan) spare() int {
 	if !p.Sharded() {
 		return (p.Nodes - 1) / 2
 	}
-	return (min(p.Sharding.Replicas, p.Nodes, 3) - 1) / 2
+	return (min(p.LeastReplicas(), p.Nodes, 3) - 1) / 2
 }

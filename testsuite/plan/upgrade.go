@@ -76,7 +76,8 @@ func (p *Plan) Upgraded(node int) time.Duration {
 }
 
 // ReachesMaxLevel reports whether the healed cluster must get to the highest feature level. That
-// needs the consent of all members, which a node that stays down or whose disk hangs cannot give.
+// needs the consent of all members, which a node that stays down, is deaf, or whose disk hangs
+// cannot give.
 func (p *Plan) ReachesMaxLevel() bool {
-	return len(p.StayDead) == 0 && !p.Has(HangDisk)
+	return len(p.StayDead) == 0 && !p.Has(HangDisk) && !p.Deaf(p.Nodes+1, true)
 }

@@ -18,6 +18,9 @@ func effectsOf(a *plan.ActiveFault) uint64 {
 // sent is called for each message. One on a link that a fault blocks or delays is an effect of that
 // fault.
 func (n *nemesis) sent(m *netsim.Message) {
+	if m.From < netsim.FirstClient && n.deaf(int(m.To)) {
+		m.Drop = true
+	}
 	at := plan.Link{From: m.From, To: m.To}
 	for _, a := range n.active {
 		if a.Tamper != nil {

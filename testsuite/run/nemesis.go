@@ -27,7 +27,10 @@ type nemesis struct {
 	operator                         *operator
 	repeater                         *repeater
 	// placing are requests for changes of nodes that are not recorded yet.
-	placing  map[*plan.ActiveFault]*nodeRequests
+	placing map[*plan.ActiveFault]*nodeRequests
+	// replicaRequests are all requests for a number of replicas so far.
+	replicaRequests []*replicaRequest
+
 	healed   bool
 	healedAt time.Duration
 	// served counts the operations that succeeded while faults of a kind were active.
@@ -184,7 +187,7 @@ func (n *nemesis) heal() {
 		if p.Paused() {
 			p.Resume()
 		}
-		if slices.Contains(n.plan.StayDead, number) {
+		if n.staysDown(number) {
 			if p.Alive() {
 				p.Crash(netsim.PowerLoss)
 			}
@@ -194,6 +197,14 @@ func (n *nemesis) heal() {
 	}
 	n.upgradeAll()
 	n.world.After(2*n.plan.Settings.ElectionTimeout, n.reviveLate)
+}
+
+// deaf reports whether a node will never receive anything from the others again.
+func (n *nemesis) deaf(number int) bool { return n.plan.Deaf(number, n.healed) }
+
+// staysDown reports whether a node will never run again.
+func (n *nemesis) staysDown(number int) bool {
+	return n.healed && slices.Contains(n.plan.StayDead, number) && !n.deaf(number)
 }
 
 // upgradeAll restarts the nodes that run the old program with the current one.
@@ -223,7 +234,7 @@ func (n *nemesis) Active() []*plan.ActiveFault { return n.active }
 
 // Revive implements plan.Nemesis.
 func (n *nemesis) Revive(number int) {
-	if n.healed && slices.Contains(n.plan.StayDead, number) || n.plan.Sharded() && number > n.plan.Nodes && !n.joined[number] {
+	if n.staysDown(number) || n.plan.Sharded() && number > n.plan.Nodes && !n.joined[number] {
 		return
 	}
 	p := n.Node(number)

@@ -89,7 +89,7 @@ func (r *runner) behind() string {
 		}
 		for _, member := range core.CommittedConfiguration().Members {
 			m := r.cluster.Alive(int(raft.ReplicaID(member.ID).Node()))
-			if m == nil {
+			if m == nil || r.nemesis.deaf(m.Number) {
 				continue
 			}
 			rep := m.Replica(group)
@@ -163,6 +163,9 @@ func (r *runner) unplaced() string {
 	if n := len(t.Partitions) - 1; n != t.Cluster.Partitions {
 		return fmt.Sprintf("%d of %d partitions exist", n, t.Cluster.Partitions)
 	}
+	if !r.nemesis.mayHaveReplicas(t.Cluster.Replicas) {
+		return fmt.Sprintf("the table has %d replicas, which is not what the operator asked for last", t.Cluster.Replicas)
+	}
 	for i := range t.Partitions {
 		if wrong := r.misplaced(t, &t.Partitions[i]); wrong != "" {
 			return fmt.Sprintf("group %d (epoch %d, target nodes %v): %s", t.Partitions[i].Group, t.Partitions[i].Epoch, t.Partitions[i].Replicas, wrong)
@@ -173,14 +176,29 @@ func (r *runner) unplaced() string {
 			return orphan
 		}
 	}
-	return r.unbalanced(t)
+	return cmp.Or(r.unbalanced(t), r.unnamed(t))
 }
 
-// runs reports whether a node of the table runs, with the same log.
+// unnamed returns a deaf node that has replicas to take, but that the driver's status does not
+// name.
+func (r *runner) unnamed(t *placement.State) string {
+	driver := r.cluster.Alive(r.cluster.Leader())
+	if driver == nil || driver.Driver() == nil {
+		return ""
+	}
+	for _, n := range driver.Driver().Progress(driver.Process.Host().Now(), t).Nodes {
+		if r.nemesis.deaf(int(n.ID)) && n.Goal > 0 && !n.Dead {
+			return fmt.Sprintf("node %d cannot be reached, but the driver has not given it up", n.ID)
+		}
+	}
+	return ""
+}
+
+// runs reports whether a node of the table runs, with the same log, and can be reached.
 func (r *runner) runs(t *placement.State, id uint64) bool {
 	n := t.Node(id)
 	m := r.cluster.Alive(int(id))
-	return n != nil && n.State != placement.Removed && m != nil && r.cluster.Store(int(id)) == n.Store
+	return n != nil && n.State != placement.Removed && m != nil && r.cluster.Store(int(id)) == n.Store && !r.nemesis.deaf(int(id))
 }
 
 // completes reports whether all nodes run that should have the group.
@@ -231,6 +249,8 @@ func (r *runner) misplaced(t *placement.State, p *placement.Partition) string {
 		return fmt.Sprintf("its configuration is %v", config)
 	case p.Group == placement.MetaGroup:
 		return ""
+	case complete && len(p.Replicas) > t.Cluster.Replicas:
+		return fmt.Sprintf("it has more than %d replicas", t.Cluster.Replicas)
 	case len(running) < want:
 		return fmt.Sprintf("only nodes %v have it and run, but nodes %v are available", running, useful)
 	case complete && uint64(leader) != p.Replicas[0]:
@@ -257,7 +277,7 @@ func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
 		// cannot tell who may order it to destroy a replica (NODE-19). It cleans up when it joins.
 		return ""
 	}
-	if r.leadsUnawares(t, m) {
+	if r.leadsUnawares(t, m) || r.nemesis.deaf(number) {
 		return ""
 	}
 	for rep := range m.Replicas() {

@@ -132,7 +132,11 @@ func ReportSettings(p *plan.Plan) []report.Section {
 		general = append(general, report.Fact{Name: "overtime for faults without effect, at most", Value: p.Overtime.String()})
 	}
 	if len(p.StayDead) > 0 {
-		general = append(general, report.Fact{Name: "nodes that stay dead", Value: fmt.Sprint(p.StayDead)})
+		name := "nodes that stay dead"
+		if p.Deaf(p.StayDead[0], true) {
+			name = "nodes that stay unreachable"
+		}
+		general = append(general, report.Fact{Name: name, Value: fmt.Sprint(p.StayDead)})
 	}
 	out := []report.Section{
 		{Title: "Run", Facts: general},

@@ -56,7 +56,7 @@ func suited(kind plan.FaultKind) *plan.Plan {
 		fault.Leader, fault.Targets, fault.Param = false, []int{3}, 0
 	case plan.Replace:
 		p.HealAt, p.Spares, fault.Leader, fault.Targets, fault.Param = 3*time.Second, 1, false, []int{3, 4}, 0
-	case plan.Join, plan.Drain, plan.Retire, plan.Reweight, plan.Rezone, plan.ForgedOrder, plan.Outsider, plan.CrashOnTable:
+	case plan.Join, plan.Drain, plan.Retire, plan.Reweight, plan.Rezone, plan.SetReplicas, plan.ForgedOrder, plan.Outsider, plan.CrashOnTable:
 		return placing(p)
 	case plan.LoseMessages, plan.DelayMessages, plan.ReplayMessages:
 		p = placing(p)
@@ -88,6 +88,8 @@ func placing(p *plan.Plan) *plan.Plan {
 		f.Targets = []int{4}
 	case plan.Drain:
 		f.Param = 1
+	case plan.SetReplicas:
+		f.Targets, f.Param = nil, 1
 	}
 	return p
 }

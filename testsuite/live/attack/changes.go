@@ -90,6 +90,7 @@ func (n *nemesis) stepsOf(kind plan.FaultKind, node int) (steps []plan.Step, obs
 				steps = append(steps, plan.Step{Do: plan.Add, Node: int(id)})
 			}
 		}
+	case kind == plan.SetReplicas: // It has no target.
 	case kind == plan.Join && isMember:
 		return nil, "its target was a member already"
 	case kind != plan.Join && !isMember:

@@ -89,7 +89,7 @@ func DrawRegisters(seed uint64, sharded bool) *plan.Plan {
 	p := plan.Swarm(seed, sharded)
 	if sharded {
 		h := p.Sharding
-		h.Replicas, h.Weights, h.Zones = 3, nil, nil
+		h.Replicas, h.Weights, h.Zones, h.DeafSpare, h.StayDeaf = 3, nil, nil, false, false
 		h.ReportEvery, h.DeadAfter = time.Second, pick[time.Duration](netsim.NewStream(seed, "live/sharding"), 5, 40, 40)*time.Second
 		h.ExpectFor = 8 * h.ReportEvery
 	}
@@ -111,7 +111,24 @@ func DrawRegisters(seed uint64, sharded bool) *plan.Plan {
 	registers.DrawMultiKey(p, netsim.NewStream(seed, "live/several"))
 	drawFaults(netsim.NewStream(seed, "live/faults"), p)
 	drawPowerLosses(p)
+	drawReplicaChanges(netsim.NewStream(seed, "live/replicas"), p)
 	return mustBeValid(p)
+}
+
+// drawReplicaChanges changes the number of replicas in half of the sharded plans that remove no
+// node, since a removal is rejected if too few nodes would remain.
+func drawReplicaChanges(s *rand.Rand, p *plan.Plan) {
+	if !p.Sharded() || p.Has(plan.Retire) || s.IntN(2) == 0 {
+		return
+	}
+	for range 1 + s.IntN(3) {
+		f := plan.Fault{At: plan.Between(s, time.Second, p.HealAt-time.Second), For: time.Second, Kind: plan.SetReplicas, Param: 1 + s.Int64N(5)}
+		if p.Has(plan.Wipe) {
+			f.Param = max(f.Param, 3)
+		}
+		p.Faults = append(p.Faults, f)
+	}
+	p.SortFaults()
 }
 
 func mustBeValid(p *plan.Plan) *plan.Plan {

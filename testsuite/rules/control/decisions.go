@@ -52,20 +52,25 @@ func (d *driver) receivingReport(payload []byte) {
 type status struct {
 	records *placement.State
 	placement.Progress
-	// recent has the nodes that reported within recentReports intervals.
+	// recent has the nodes that reported within recentReports intervals, and that the driver knows
+	// no reason to distrust.
 	recent map[uint64]bool
+	// hasReplica reports whether the replicas of a node in configurations are in its current store.
+	hasReplica func(node uint64) bool
 }
 
 func (d *driver) status(records *placement.State) *status {
 	now := d.now()
 	s := &status{records: records, Progress: d.planner.Progress(now, records), recent: map[uint64]bool{}}
+	s.hasReplica = func(node uint64) bool { return !d.env.Oracle.Damaged(int(node)) }
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		at, heard := d.heard[placement.Replica{Node: n.ID, Store: n.Store}]
 		if own := n.ID == uint64(d.Number) && n.Store == d.env.Cluster.Store(d.Number); own {
 			at, heard = now, n.Heard // the node reports to itself without a message
 		}
-		s.recent[n.ID] = heard && now.Sub(at) < recentReports*d.plan.Sharding.ReportEvery
+		disabled := n.Dead || n.Outdated || n.Obstacle == placement.Stalled || n.Obstacle == placement.Unreachable
+		s.recent[n.ID] = heard && !disabled && now.Sub(at) < recentReports*d.plan.Sharding.ReportEvery
 	}
 	return s
 }
@@ -82,6 +87,15 @@ func (s *status) node(id uint64) *placement.NodeProgress {
 
 func (s *status) group(id uint64) *placement.GroupProgress {
 	return &s.Groups[slices.IndexFunc(s.Groups, func(g placement.GroupProgress) bool { return g.Group == id })]
+}
+
+// leaving reports whether the replicas of a node are to be replaced.
+func (s *status) leaving(id uint64) bool { return s.node(id).Dead || s.node(id).State != placement.Up }
+
+// eligible reports whether a node may get new replicas.
+func (s *status) eligible(id uint64) bool {
+	n := s.node(id)
+	return s.recent[id] && n.State == placement.Up && n.Probation == 0 && n.Obstacle == placement.NoObstacle
 }
 
 // recentMajority reports whether most of the nodes have reported recently.
@@ -163,38 +177,42 @@ func (d *driver) checkTargets(s *status, targets []placement.Partition) {
 			started++
 		}
 	}
+	d.checkRepairsFirst(s, targets)
 	before := count(s.Groups, func(g placement.GroupProgress) bool { return g.Group != placement.MetaGroup && moving(&g) })
 	if limit := d.plan.Sharding.MaxMoves; started > 0 && before+started > limit {
 		d.broken("too-many-moves", 0, "starts %d moves while %d are in progress, but the limit is %d", started, before, limit)
 	}
 }
 
-// checkTarget checks the change of one group's target (PLACE-3, PLACE-5, PLACE-6).
+// checkTarget checks the change of one group's target (PLACE-3, PLACE-5, PLACE-6, PLACE-14).
 func (d *driver) checkTarget(s *status, was, is *placement.Partition) {
 	d.checked("targets")
 	g := s.group(was.Group)
 	broken := func(rule, why string) {
 		d.broken(rule, raft.GroupID(g.Group), "moves group %d from nodes %v to %v, although %s", g.Group, was.Replicas, is.Replicas, why)
 	}
-	leaving := func(id uint64) bool { return s.node(id).Dead || s.node(id).State != placement.Up }
 	ineligible := func(id uint64) bool {
 		// A draining node may return to the target if it still has its voter.
-		n := s.node(id)
-		return !s.recent[id] || (n.State != placement.Up || n.Probation > 0) && (n.State != placement.Draining || !slices.Contains(g.Voters, id))
+		returns := s.recent[id] && s.node(id).State == placement.Draining && slices.Contains(g.Voters, id)
+		return !s.eligible(id) && !returns
 	}
 	switch {
 	case is.Epoch != was.Epoch+1 || !slices.Equal(is.Initial, was.Initial):
 		broken("target-record", "the record does not have the next epoch and the same initial replicas")
 	case g.Leader == 0:
 		broken("move-too-early", "it knows no leader of the group")
-	case moving(g) && !slices.ContainsFunc(was.Replicas, leaving):
+	case moving(g) && !slices.ContainsFunc(was.Replicas, s.leaving):
 		broken("move-too-early", "the previous move can still finish")
 	case slices.ContainsFunc(without(is.Replicas, was.Replicas), ineligible):
-		broken("ineligible-target", "a new node is silent, draining or on probation")
+		broken("ineligible-target", "a new node is silent, draining or on probation, or has an obstacle")
 	case !s.recentMajority(is.Replicas):
 		broken("ineligible-target", "most of the new target has not reported recently")
 	case d.givesUpCopy(s, was, is):
 		broken("too-few-copies", "that gives up a voter of a node in service, and too few replicas remain")
+	case s.weakens(was, is):
+		broken("keeps-silent-replica", "that gives up a working replica, and keeps one that is silent or lagging")
+	case s.crowds(was, is):
+		broken("crowded-zone", "that puts a majority into one zone")
 	}
 }
 

@@ -43,9 +43,7 @@ func (s *status) stuck(g *placement.GroupProgress) bool {
 // PLACE-11 allow one. It leaves out the partitions that shrink.
 func (s *status) canAdvance(g *placement.GroupProgress) bool {
 	adds, drops := without(g.Goal, g.Wanted), without(g.Wanted, g.Goal)
-	ineligible := func(id uint64) bool {
-		return !s.recent[id] || s.node(id).State != placement.Up || s.node(id).Probation > 0
-	}
+	ineligible := func(id uint64) bool { return !s.eligible(id) }
 	// A silent node that is not dead yet, or a dead one that stays, may cost a step its majority.
 	silent := func(id uint64) bool { return !s.recent[id] && !s.node(id).Dead }
 	draining := func(id uint64) bool { return s.node(id).State == placement.Draining }
