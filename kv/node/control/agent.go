@@ -35,6 +35,8 @@ type Agent struct {
 	// reported is when the last report was sent, and nextReport when the next one is due.
 	// nextMeasurement is when a report is next accompanied by new measurements.
 	reported, nextReport, nextMeasurement env.Instant
+	// hasNews is set if something that the driver waits for has happened since the last report.
+	hasNews bool
 }
 
 // Turn does the work that is due, and returns when it must be called again.
@@ -51,9 +53,13 @@ func (a *Agent) Turn(now env.Instant) env.Instant {
 	return min(a.nextReport, a.mover.next)
 }
 
-// reportEarly brings the next report forward, because the driver waits for its contents.
+// reportEarly brings the next report forward, because the driver waits for its contents. It first
+// waits for the response to the last one, so that a busy driver gets no more than it can handle.
 func (a *Agent) reportEarly(now env.Instant) {
-	a.nextReport = min(a.nextReport, max(now, a.reported.Add(a.cfg.Sharding.ReportEvery/placement.EarlyReports)))
+	a.hasNews = true
+	if a.driver.active() || a.responded >= a.reported {
+		a.nextReport = min(a.nextReport, max(now, a.reported.Add(a.cfg.Sharding.ReportEvery/placement.EarlyReports)))
+	}
 }
 
 // NewTerm must be called when a replica has entered a new term. If it wins the election, it
@@ -99,6 +105,9 @@ func (a *Agent) receiveResponse(now env.Instant, from env.NodeID, resp *envelope
 		dir.driverNode, dir.driverAddress, a.driverHeard = from, resp.Address, now
 		a.responses++
 		a.responded = now
+		if a.hasNews {
+			a.reportEarly(now)
+		}
 	case dir.driverNode: // This driver is already known, but has not responded yet.
 	default:
 		dir.driverNode, dir.driverAddress, a.driverHeard = resp.Leader, resp.Address, now

@@ -21,7 +21,7 @@ func (a *Agent) report(now env.Instant) {
 		dir.driverNode = 0
 	}
 	r := a.ownReport()
-	a.reported, a.nextReport = now, a.nextMeasurement
+	a.reported, a.nextReport, a.hasNews = now, a.nextMeasurement, false
 	if meta := a.replicas.Replica(placement.MetaGroup); meta != nil {
 		if meta.Raft().Role() == raft.Leader {
 			dir.driverNode, a.driverHeard = a.cfg.ID, now
