@@ -86,3 +86,19 @@ func requireAllWell(t *testing.T, h *history.History) {
 		partition[op.Key] = op.Result.Partition
 	}
 }
+
+// Goal: many empty partitions reach new nodes. The time is only logged, for the manual;
+// TestMovesDoNotWaitForReports in package run checks it in virtual time.
+func TestEmptyPartitionsReachNewNodes(t *testing.T) {
+	t.Parallel()
+	testsize.Require(t, testsize.Full)
+	c := newCluster(t, ClusterConfig{Name: "growing", Nodes: 3, InitialMembers: 1, Partitions: 128})
+	ctx := testContext(t)
+	require.NoError(t, c.StartAll(ctx, 1))
+	require.NoError(t, c.AtRest(ctx, 1))
+	began := time.Now()
+	require.NoError(t, c.Enlist(ctx, 2))
+	require.NoError(t, c.Enlist(ctx, 3))
+	require.NoError(t, c.AtRest(ctx, 1, 2, 3))
+	t.Logf("128 partitions have three replicas after %v", time.Since(began).Round(100*time.Millisecond))
+}

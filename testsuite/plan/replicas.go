@@ -58,6 +58,42 @@ func (p *Plan) drawReplicaChanges(s *rand.Rand) {
 		}
 		p.Faults = append(p.Faults, f)
 	}
+	p.drawGrowthDuringRepair(s)
+	p.drawShrinkOverZones(s)
+}
+
+// drawShrinkOverZones lowers the number of replicas in three zones while the weights change, in half
+// of the plans that have the nodes for it. Partitions then need several steps to reach their goal.
+func (p *Plan) drawShrinkOverZones(s *rand.Rand) {
+	h := p.Sharding
+	if p.Nodes < 5 || p.Upgrade != nil || s.IntN(2) == 0 {
+		return
+	}
+	h.Zones = nil
+	for i := range p.Nodes + MaxSpares {
+		h.Zones = append(h.Zones, string(rune('a'+i%3)))
+	}
+	late := p.HealAt * 3 / 4
+	p.Faults = append(p.Faults,
+		Fault{At: p.HealAt / 8, For: h.ReportEvery, Kind: SetReplicas, Param: 4},
+		Fault{At: late, For: h.ReportEvery, Kind: SetReplicas, Param: 3})
+	for range 2 {
+		p.Faults = append(p.Faults, Fault{At: late, For: h.ReportEvery, Kind: Reweight, Targets: []int{1 + s.IntN(p.Nodes)}, Param: Pick[int64](s, 1, 1000)})
+	}
+}
+
+// drawGrowthDuringRepair raises the number of replicas just as a node is found dead, in half of the
+// plans that have the nodes and the time for it.
+func (p *Plan) drawGrowthDuringRepair(s *rand.Rand) {
+	h := p.Sharding
+	at := Between(s, p.HealAt/8, p.HealAt/2)
+	dead := at + h.DeadAfter
+	if p.Nodes < 4 || p.lost() > 0 || dead > p.HealAt*3/4 || s.IntN(2) == 0 {
+		return
+	}
+	p.Faults = append(p.Faults,
+		Fault{At: at, For: h.DeadAfter + 8*h.ReportEvery, Kind: Isolate, Targets: []int{1 + s.IntN(p.Nodes)}},
+		Fault{At: dead - Between(s, 0, h.ReportEvery), For: h.ReportEvery, Kind: SetReplicas, Param: 5})
 }
 
 // drawDeafNodes gives some plans a node that never again receives anything from the others.

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -96,4 +98,36 @@ func TestChangesOfNodesTakeEffect(t *testing.T) {
 			return "absent"
 		}), "%s", kind)
 	}
+}
+
+// Goal: a change of the number of replicas reaches the partitions. Method: the size of a target in
+// node 1's table.
+func TestChangeOfReplicasTakesEffect(t *testing.T) {
+	require.Equal(t, "3 > 1", course(t, plan.SetReplicas, func(c *cluster.Cluster) string {
+		m := c.Alive(1)
+		if m == nil || m.Table() == nil || m.Table().Partition(1) == nil {
+			return ""
+		}
+		return fmt.Sprint(len(m.Table().Partition(1).Replicas))
+	}))
+}
+
+// Goal: no step of a move waits for a timer. Method: 32 partitions go from one replica to three, one
+// at a time. With a report for each, that would take 32 report intervals.
+func TestMovesDoNotWaitForReports(t *testing.T) {
+	const every = 500 * time.Millisecond
+	p := suited(plan.SetReplicas)
+	h, f := p.Sharding, &p.Faults[0]
+	h.Partitions, h.Replicas, h.MaxMoves, h.ReportEvery, h.ExpectFor = 32, 1, 1, every, 8*every
+	f.At, f.Param, p.HealAt = 3*time.Second, 3, 20*time.Second
+	var finished time.Duration
+	r := Execute(p, Options{LookEvery: 10 * time.Millisecond, Look: func(now time.Duration, c *cluster.Cluster) {
+		m := c.Alive(1)
+		if m == nil || m.Table() == nil || slices.ContainsFunc(m.Table().Partitions, func(x placement.Partition) bool { return len(x.Replicas) < 3 }) {
+			finished = now
+		}
+	}})
+	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Greater(t, finished, f.At)
+	require.Less(t, finished-f.At, 8*every)
 }
