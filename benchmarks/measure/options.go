@@ -88,7 +88,8 @@ const usageText = `Measures Holdfast beside other stores on this machine.
 
 // Parse reads the command line. It explains the flags on out if it returns flag.ErrHelp.
 func Parse(args, stores []string, out io.Writer) (Options, error) {
-	o := Options{Command: Compare, Stores: stores, Keys: []int{100_000}}
+	usual := slices.DeleteFunc(slices.Clone(stores), func(name string) bool { return name == "holdfast-256" })
+	o := Options{Command: Compare, Stores: usual, Keys: []int{100_000}}
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
 		o.Command, args = args[0], args[1:]
 	}

@@ -17,6 +17,7 @@ func All(program string) []measure.Store {
 	return []measure.Store{
 		holdfast("holdfast", program, 16),
 		holdfast("holdfast-1", program, 1),
+		holdfast("holdfast-256", program, 256),
 		holdfast("holdfast-spread", program, 16, "--spread-leaders"),
 		throughStoreService(holdfast("holdfast-grpc", program, 16)),
 		throughEtcdAPI(holdfast("holdfast-etcd", program, 16)),
