@@ -74,6 +74,7 @@ func TestRolesAndRequests(t *testing.T) {
 		{"/holdfast.v1.KV/Put", &kvpb.PutRequest{Key: key, IfAbsent: true}, Data},
 		{"/holdfast.v1.Cluster/Status", &kvpb.StatusRequest{}, View},
 		{"/holdfast.v1.Cluster/Recent", &kvpb.RecentRequest{}, View},
+		{"/holdfast.v1.Cluster/SetReplicas", &kvpb.SetReplicasRequest{Replicas: 1, Force: true, TableVersion: 7}, Operate},
 		{"/holdfast.v1.Cluster/ManageNode", &kvpb.ManageNodeRequest{Node: 1, Action: kvpb.NodeAction_DRAIN}, Operate},
 		{"/holdfast.v1.Peer/Connect", &kvpb.PeerFrame{Hello: &kvpb.Hello{From: 1}}, Peer},
 	} {

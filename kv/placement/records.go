@@ -40,7 +40,7 @@ const (
 type Cluster struct {
 	// Name is a human-readable name, and may be empty.
 	Name string
-	// Partitions is 1 to MaxPartitions, Replicas 1 to MaxReplicas.
+	// Partitions is 1 to MaxPartitions, and never changes. Replicas is 1 to MaxReplicas.
 	Partitions int
 	Replicas   int
 	// Seed is the hash seed, and VirtualNodes is a parameter of the ring. They are recorded because

@@ -95,8 +95,8 @@ func Command(streams *style.Streams) *cobra.Command {
 			"cluster rebalance --watch`). After the first start, neither --peers nor --join is needed, but both can stay.\n\n" +
 			"With --advertise all nodes can have the same --peers: a node that is not listed joins through the listed nodes.\n\n" +
 			"--partitions and --replicas apply when the cluster is created, --zone and --weight when the node joins; `holdfast cluster\n" +
-			"zone` and `weight` change the latter. With --partitions 0 the cluster is unsharded: nodes started with --join must be\n" +
-			"added with `holdfast cluster add`.\n\n" +
+			"replicas`, `zone` and `weight` change them later. With --partitions 0 the cluster is unsharded: nodes started with\n" +
+			"--join must be added with `holdfast cluster add`.\n\n" +
 			"One port serves clients and other nodes. SIGTERM and SIGINT shut the node down gracefully: it transfers its leaderships\n" +
 			"first. A node with damaged data sets it aside and restores its replicas from the other nodes; --rejoin does the same for\n" +
 			"a node with a lost disk.",
