@@ -86,7 +86,7 @@ func (c *complaints) ownObstacle() placement.Obstacle {
 func (c *complaints) updateSuspects(now env.Instant) {
 	heard := map[env.NodeID]bool{}
 	for r := range c.replicas.All() {
-		if r.Raft().Role() != raft.Leader || r.Raft().Quiescent() {
+		if r.Raft().Role() != raft.Leader {
 			continue
 		}
 		for _, p := range r.Raft().Status().Peers {
@@ -99,9 +99,9 @@ func (c *complaints) updateSuspects(now env.Instant) {
 		}
 	}
 	maps.DeleteFunc(c.suspects, func(id env.NodeID, s suspect) bool {
-		// An older program ignores pings, so only another move shows whether it can be reached.
-		retry := c.dir.Level() < levelPings && now.Sub(s.missed) >= c.cfg.Sharding.Driver.DeadAfter
-		return heard[id] || retry || c.dir.IsRemoved(id) || c.dir.IsUnknown(id)
+		// An older program ignores pings, so it is suspected only while a leader misses it.
+		unproven := c.dir.Level() < levelPings && now.Sub(s.missed) >= reportRounds*c.cfg.Sharding.ReportEvery
+		return heard[id] || unproven || c.dir.IsRemoved(id) || c.dir.IsUnknown(id)
 	})
 }
 
@@ -111,5 +111,7 @@ func (c *complaints) receivePing(from env.NodeID, response bool) {
 		delete(c.suspects, from)
 		return
 	}
-	c.host.Send(from, env.ChannelControl, envelope.AppendPing(nil, true))
+	if c.cfg.MaxLevel >= levelPings { // The simulation imitates older programs by a lower MaxLevel.
+		c.host.Send(from, env.ChannelControl, envelope.AppendPing(nil, true))
+	}
 }
