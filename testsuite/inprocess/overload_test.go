@@ -33,6 +33,7 @@ func TestLoadTrials(t *testing.T) {
 					l := drawLoadTrial(seed, disturbance, front)
 					// TestKnownFailures has the same trial without this relief.
 					l.relieved = l.task == "join" && !l.reads
+					l.ownReplica = seed%2 == 0
 					l.requirePass(t)
 				})
 			}
@@ -153,6 +154,8 @@ type loadTrial struct {
 	inKeyspace bool
 	// slowClient makes the client call the leader itself, and limits its links too.
 	slowClient bool
+	// ownReplica lets a node serve the reads of a keyspace from its own replica.
+	ownReplica bool
 	// relieved ends the overload a few seconds into a maintenance task.
 	relieved bool
 	// interruptedBackup precedes each backup with one that has paused only one partition.
@@ -203,7 +206,9 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 
 // needsNodeWithoutReplica reports whether a replica would keep the responses off the limited links,
 // by serving the reads of its node itself.
-func (l *loadTrial) needsNodeWithoutReplica() bool { return l.inKeyspace && l.reads && !l.slowClient }
+func (l *loadTrial) needsNodeWithoutReplica() bool {
+	return l.inKeyspace && l.reads && !l.slowClient && !l.ownReplica
+}
 
 func (l *loadTrial) requirePass(t *testing.T) {
 	// A sync.Pool keeps a finished cluster and its disks alive for one collection. Left alone, each
