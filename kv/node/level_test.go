@@ -37,3 +37,12 @@ func TestOnlyReadyNodesAreAdded(t *testing.T) {
 	require.Equal(t, kvpb.Code_OK, add().Code)
 	require.Len(t, r.n.Replica(TheGroup).Raft().Configuration().Members, 2)
 }
+
+// Goal: a follower does not reject a stale read for good because of its own feature level, which
+// may be outdated. Only a leader does.
+func TestFollowerLeavesRejectionsForTheLevelToTheLeader(t *testing.T) {
+	read := func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: true} }
+	newRig(t, 3).expect(kvpb.Code_NOT_LEADER, read())
+	resp := leaderAt(t, feature.LevelKeyspaces-1).expect(kvpb.Code_INVALID, read())
+	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, resp.Reason)
+}

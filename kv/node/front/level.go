@@ -83,6 +83,10 @@ func (q *request) checkLevel(need requirement) bool {
 // rejectLevel rejects a request because its group only has the given level. The rejection is
 // temporary if the cluster is about to raise the group.
 func (q *request) rejectLevel(need requirement, level uint64) {
+	if q.req.Stale && !leads(q.replica) {
+		q.rejectNotLeader() // This replica may have missed the upgrade.
+		return
+	}
 	if q.Directory.Level() >= need.level || q.Bootstrapping() {
 		q.reject(kvpb.Code_UNAVAILABLE, "the partition is about to reach the feature level of the cluster: try again")
 		return
