@@ -89,6 +89,11 @@ func (o *Oracle) Watch(c *cluster.Cluster) {
 	}
 }
 
+// LeaderIn returns the node that has led a group in a term, or 0.
+func (o *Oracle) LeaderIn(group raft.GroupID, term uint64) int {
+	return int(o.group(group).election.leaders[groupTerm{uint64(group), term}])
+}
+
 // Restored notes that the cluster is restored from a backup.
 func (o *Oracle) Restored() { o.restored = true }
 

@@ -86,9 +86,12 @@ func (r *runner) tryHandOver(group raft.GroupID) (done, goesOn bool) {
 		if !r.pass(timeout / 10) {
 			return false, false
 		}
-		next := r.cluster.LeaderOf(group)
-		if next != 0 && next != leader {
-			return r.cluster.Member(next).Replica(group).Raft().Term() == term+1, true
+		// The successor may already have given the leadership back to the preferred node.
+		if successor := r.oracle.LeaderIn(group, term+1); successor != 0 && successor != leader {
+			return true, true
+		}
+		if next := r.cluster.LeaderOf(group); next != 0 && next != leader {
+			return false, true
 		}
 	}
 	return false, true
