@@ -32,7 +32,8 @@ func texts(problems []Problem) []string {
 func (p *Placement) problems() []Problem {
 	var out []Problem
 	add := func(phase placement.Phase, format, fix string) {
-		if groups := p.in(phase); groups != "" && p.known() {
+		groups := p.groupNames(func(g *PlacedGroup) bool { return g.Phase == phase.String() && !p.growing(g) })
+		if groups != "" && p.known() {
 			out = append(out, Problem{fmt.Sprintf(format, groups), fix})
 		}
 	}
@@ -52,11 +53,10 @@ func (p *Placement) problems() []Problem {
 	if text := p.tooFewNodes(); text != "" {
 		out = append(out, Problem{Text: text})
 	}
-	if p.growing() {
-		add(placement.PhaseUnderReplicated, fmt.Sprintf("growing to %d replicas: %%s", p.Replicas), "wait: `holdfast cluster rebalance --watch`")
-	} else {
-		add(placement.PhaseUnderReplicated, "under-replicated: %s",
-			"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")
+	add(placement.PhaseUnderReplicated, "under-replicated: %s",
+		"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")
+	if groups := p.groupNames(p.growing); groups != "" {
+		out = append(out, Problem{fmt.Sprintf("growing to %d replicas: %s", p.Replicas, groups), "wait: `holdfast cluster rebalance --watch`"})
 	}
 	add(placement.PhaseCreating, "not created yet: %s", "start all nodes of the new cluster with `holdfast server`")
 	add(placement.PhaseUnknown, "state unknown, the leader does not respond: %s", "`holdfast status` shows each node: restart the node that does not respond")
@@ -78,12 +78,11 @@ func (p *Placement) tooFewNodes() string {
 	return text
 }
 
-// growing reports whether the partitions lack replicas only because they are still getting them.
-func (p *Placement) growing() bool {
-	return p.usable(0) >= int(p.Replicas) && !slices.ContainsFunc(p.Nodes, func(n PlacedNode) bool { return n.troubled() }) &&
-		!slices.ContainsFunc(p.Groups, func(g PlacedGroup) bool {
-			return g.Phase == placement.PhaseUnderReplicated.String() && (g.Metadata || len(g.Behind) > 0 || len(g.Wanted) >= int(p.Replicas))
-		})
+// growing reports whether a partition lacks replicas only because it is still getting them.
+func (p *Placement) growing(g *PlacedGroup) bool {
+	lost := slices.ContainsFunc(g.Wanted, func(id uint64) bool { n := p.node(id); return n == nil || n.troubled() })
+	return g.Phase == placement.PhaseUnderReplicated.String() && !g.Metadata && len(g.Wanted) < int(p.Replicas) &&
+		p.usable(0) >= int(p.Replicas) && !lost
 }
 
 // warnings lists what ends by itself, or may be intended.
@@ -200,13 +199,13 @@ func (p *Placement) fateOfReplicas(n *PlacedNode) (fate string, needed bool) {
 	return "its replicas are being rebuilt on other nodes", false
 }
 
-// in names the groups that are in a phase. It returns "" if there are none.
-func (p *Placement) in(phase placement.Phase) string {
+// groupNames names the groups that match. It returns "" if there are none.
+func (p *Placement) groupNames(matches func(*PlacedGroup) bool) string {
 	const most = 8
 	var ids, parts []string
 	for i := range p.Groups {
 		switch g := &p.Groups[i]; {
-		case g.Phase != phase.String():
+		case !matches(g):
 		case g.Metadata:
 			parts = append(parts, "the metadata group")
 		default:

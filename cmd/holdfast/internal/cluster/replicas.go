@@ -125,10 +125,11 @@ func (r *resizing) poll(ctx context.Context, m *Mover) (over bool, _ look, _ err
 	return finished == int(p.Partitions), look{news: news + waiting, text: news + progress.rest() + waiting, pace: p.pace()}, nil
 }
 
-// finished reports whether a partition has as many replicas as it can have, and no others.
+// finished reports whether a partition has as many voters as it can have. A dropped replica may
+// still have to be deleted, which a silent node does only when it is back.
 func (r *resizing) finished(g *PlacedGroup) bool {
 	fits := func(nodes []uint64) bool { return len(nodes) >= r.possible && len(nodes) <= r.replicas }
-	return fits(g.Wanted) && fits(g.Holds) && g.Phase != placement.PhaseSwapping.String() && g.Phase != placement.PhaseCleaning.String()
+	return fits(g.Wanted) && fits(g.Holds) && g.Phase != placement.PhaseSwapping.String()
 }
 
 // awaited names a node that keeps partitions from changing, as the end of a line of progress.

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
 // The summary has the problems first, those seen by the driver and those reported by nodes.
@@ -121,17 +120,18 @@ func TestManyGroupsAreNamedByAFew(t *testing.T) {
 	add := func(id uint64, metadata bool) {
 		p.Groups = append(p.Groups, PlacedGroup{Group: id, Metadata: metadata, Phase: "unavailable"})
 	}
+	all := func(*PlacedGroup) bool { return true }
 	add(1, false)
-	require.Equal(t, "partition 1", p.in(placement.PhaseUnavailable))
+	require.Equal(t, "partition 1", p.groupNames(all))
 	for id := uint64(2); id <= 8; id++ {
 		add(id, false)
 	}
-	require.Equal(t, "partitions 1, 2, 3, 4, 5, 6, 7, 8", p.in(placement.PhaseUnavailable))
+	require.Equal(t, "partitions 1, 2, 3, 4, 5, 6, 7, 8", p.groupNames(all))
 	add(9, false)
 	add(10, false)
 	add(99, true)
-	require.Equal(t, "the metadata group and partitions 1, 2, 3, 4, 5, 6, 7, 8 and 2 more", p.in(placement.PhaseUnavailable))
-	require.Empty(t, p.in(placement.PhaseOK))
+	require.Equal(t, "the metadata group and partitions 1, 2, 3, 4, 5, 6, 7, 8 and 2 more", p.groupNames(all))
+	require.Empty(t, p.groupNames(p.growing))
 }
 
 // Stalled and overloaded nodes are problems, slow ones are warnings, and the console shows both.
