@@ -62,8 +62,9 @@ func (p *Plan) drawReplicaChanges(s *rand.Rand) {
 	p.drawShrinkOverZones(s)
 }
 
-// drawShrinkOverZones lowers the number of replicas in three zones while the weights change, in half
-// of the plans that have the nodes for it. Partitions then need several steps to reach their goal.
+// drawShrinkOverZones lowers the number of replicas in three zones while the weights change, in
+// half of the plans that have the nodes for it. Partitions then need several steps to reach their
+// goal.
 func (p *Plan) drawShrinkOverZones(s *rand.Rand) {
 	h := p.Sharding
 	if p.Nodes < 5 || p.Upgrade != nil || s.IntN(2) == 0 {

@@ -112,8 +112,8 @@ func TestChangeOfReplicasTakesEffect(t *testing.T) {
 	}))
 }
 
-// Goal: no step of a move waits for a timer. Method: 32 partitions go from one replica to three, one
-// at a time. With a report for each, that would take 32 report intervals.
+// Goal: no step of a move waits for a timer. Method: 32 partitions go from one replica to three,
+// one at a time. With a report for each, that would take 32 report intervals.
 func TestMovesDoNotWaitForReports(t *testing.T) {
 	const every = 500 * time.Millisecond
 	p := suited(plan.SetReplicas)

@@ -9,8 +9,8 @@
 //     and hints about leaders.
 //   - Levels exchanges readiness for feature levels with the other nodes.
 //   - The Driver runs the placement driver while the node leads the metadata group.
-//   - The Agent reports to the driver, complains of nodes that cannot be reached, adopts new tables,
-//     and moves the groups that the node leads.
+//   - The Agent reports to the driver, complains of nodes that cannot be reached, adopts new
+//     tables, and moves the groups that the node leads.
 //   - The Upgrader raises the feature level of the cluster.
 //   - The Rejoiner gets new replicas for a node that lost its data.
 //   - The Operator serves the requests of operators.

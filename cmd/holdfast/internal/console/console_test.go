@@ -112,8 +112,8 @@ func TestProblemsAreNamed(t *testing.T) {
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
 	var v cluster.Overview
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &v))
-	require.Equal(t, "node 2 is down (last heartbeat 1m ago); its replicas are being rebuilt on other nodes, capacity permitting", v.Problems[0].Text)
-	require.Contains(t, v.Problems[0].Fix, "`holdfast cluster remove 2 --force`")
+	require.Equal(t, "node 2 is down (last heartbeat 1m ago); the replicas of 1 partition cannot be rebuilt without a majority: keep its disk", v.Problems[0].Text)
+	require.Contains(t, v.Problems[0].Fix, "`holdfast recover`")
 	require.Equal(t, "1", v.UnderReplicated)
 
 	stop()
