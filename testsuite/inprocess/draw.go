@@ -28,6 +28,12 @@ func Draw(seed uint64) *plan.Plan {
 		if seed%restoreEvery == 0 {
 			backups.Workload.Ensure(p)
 		}
+		// No spare is deaf here, so none may excuse the cluster from reaching the highest level.
+		for q := p; q != nil; q = q.Restored {
+			if q.Sharded() {
+				q.Sharding.DeafSpare = false
+			}
+		}
 		return p
 	}
 	p := swarm(seed)
