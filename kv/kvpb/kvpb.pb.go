@@ -6368,7 +6368,7 @@ type SetReplicasRequest struct {
 	Replicas uint32                 `protobuf:"varint,1,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	// force allows fewer replicas than now, or more than there are nodes.
 	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
-	// table_version is that of the PlacementResponse in which the caller saw the current number. The
+	// table_version comes from the PlacementResponse in which the caller saw the current number. The
 	// request is INVALID if the number may have changed since, so that a delayed request cannot undo a
 	// later one. With 0 the change is unconditional.
 	TableVersion  uint64 `protobuf:"varint,3,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`

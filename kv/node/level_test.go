@@ -38,7 +38,7 @@ func TestOnlyReadyNodesAreAdded(t *testing.T) {
 	require.Len(t, r.n.Replica(TheGroup).Raft().Configuration().Members, 2)
 }
 
-// Goal: a follower does not reject a stale read for good because of its own feature level, which
+// Goal: a follower gives a stale read no permanent error because of its own feature level, which
 // may be outdated. Only a leader does.
 func TestFollowerLeavesRejectionsForTheLevelToTheLeader(t *testing.T) {
 	read := func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: true} }

@@ -1,5 +1,5 @@
 id: LEVEL-08
-title: a follower that missed an upgrade rejects a stale read for good
+title: a follower that missed an upgrade answers a stale read with a permanent error
 origin: own
 source: "package node, NODE-17"
 directed:
