@@ -36,6 +36,8 @@ func resize(b *chromium.Browser, width int) {
 
 // sweep moves the mouse across a chart, and returns the different texts that its legend shows.
 func sweep(b *chromium.Browser, id string) (legends []string) {
+	// A chart that was built while the page was hidden gets its width only with the next frame.
+	b.Await("document.querySelector('#" + id + " .u-over')?.offsetWidth > 100")
 	all := b.Eval(`(() => {
 	  const chart = document.getElementById('` + id + `'), over = chart.querySelector('.u-over'), box = over.getBoundingClientRect();
 	  over.dispatchEvent(new MouseEvent('mouseenter'));
@@ -162,7 +164,6 @@ func TestChartsAndPartitionsRespond(t *testing.T) {
 	}, nil)
 	resize(b, 390)
 	open(b, server.URL)
-	b.Await("document.querySelector('#requests-chart .u-over')?.offsetWidth > 100")
 	require.Contains(t, strings.Join(sweep(b, "requests-chart"), "|"), "Node 1: 7/sNode 2: –|Node 1: –Node 2: –|Node 1: 50/sNode 2: –")
 	require.Contains(t, b.Text("requests-chart"), "Latest values")
 
