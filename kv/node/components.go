@@ -86,7 +86,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 
 	frontDeps := front.Deps{
 		Host: host, Run: run, Replicas: groups, Directory: dir, Space: &monitor.Space,
-		Bootstrapping: n.control.Upgrader.Bootstrapping, LeaderRead: n.checks.read,
+		Bootstrapping: n.control.Upgrader.Bootstrapping, AcceptedLevel: n.control.Levels.Accepted, LeaderRead: n.checks.read,
 	}
 	if deps.Observer != nil {
 		frontDeps.Observer = deps.Observer.Requests()

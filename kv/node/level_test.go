@@ -1,10 +1,13 @@
 package node
 
 import (
+	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
@@ -39,10 +42,48 @@ func TestOnlyReadyNodesAreAdded(t *testing.T) {
 }
 
 // Goal: a follower gives a stale read no permanent error because of its own feature level, which
-// may be outdated. Only a leader does.
+// may be outdated, unless its node was never ready for the required level.
 func TestFollowerLeavesRejectionsForTheLevelToTheLeader(t *testing.T) {
 	read := func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: true} }
-	newRig(t, 3).expect(kvpb.Code_NOT_LEADER, read())
+	follower := newRig(t, 3)
+	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, follower.expect(kvpb.Code_INVALID, read()).Reason)
+	follower.cfg.Limits.MaxLevel = feature.LevelKeyspaces
+	require.NoError(t, follower.start())
+	follower.expect(kvpb.Code_NOT_LEADER, read())
 	resp := leaderAt(t, feature.LevelKeyspaces-1).expect(kvpb.Code_INVALID, read())
 	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, resp.Reason)
+}
+
+// Goal: a node that has just started never tells a client to upgrade a cluster that has, or is about
+// to get, the highest feature level.
+// Method: run the jobs of a new and then of a restarted node in random orders, and read after each.
+func TestStartingNodeNeverAsksForAnUpgrade(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		r := newRig(t, 1)
+		r.cfg.Limits.MaxLevel = feature.MaxLevel
+		for range 2 {
+			require.NoError(t, r.start())
+			var calls []*call
+			for r.n.Status().Level < feature.MaxLevel {
+				require.Less(t, r.now, env.Instant(time.Minute))
+				for _, stale := range []bool{false, true} {
+					calls = append(calls,
+						r.call(&kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: stale}),
+						r.call(&kvpb.Request{Kind: kvpb.RequestKind_READ, Stale: stale, Ops: []*kvpb.Op{op(kvpb.OpKind_GET_TTL, "k", "")}}))
+				}
+				r.now = r.now.Add(time.Millisecond)
+				r.n.Tick()
+				r.turn()
+				r.run(env.Lane(random.IntN(int(env.NumLanes))))
+			}
+			r.settle()
+			require.NotEmpty(t, calls)
+			for _, c := range calls {
+				require.Len(t, c.responses, 1)
+				require.NotEqual(t, kvpb.Code_INVALID, c.code(), "seed %d: %v: %v", seed, c.req, c.responses)
+			}
+			r.cfg.Start = StartAsIs
+		}
+	}
 }

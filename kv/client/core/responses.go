@@ -75,7 +75,8 @@ func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Respons
 			c.leaderFound(now, g)
 		}
 	case settles(resp.Code):
-		if !stale && c.router.learnFromRejection(now, g, ep, a.sent, resp) {
+		// A replica that leaves a stale read to the leader may be the client's only endpoint.
+		if (!stale || resp.Code == kvpb.Code_NOT_LEADER) && c.router.learnFromRejection(now, g, ep, a.sent, resp) {
 			c.leaderFound(now, g)
 		}
 		c.rejected(now, o, ep, resp, a, current)

@@ -63,6 +63,9 @@ func newLevels(l local, dir *Directory, gate LevelGate) *Levels {
 	return levels
 }
 
+// Accepted returns the highest feature level that this node has prepared for.
+func (l *Levels) Accepted() uint64 { return l.accepted }
+
 // enabled reports whether this program supports any level above the first.
 func (l *Levels) enabled() bool { return l.cfg.MaxLevel > feature.LevelFirst }
 

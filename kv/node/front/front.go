@@ -72,6 +72,8 @@ type Deps struct {
 	Space     *health.Space
 	// Bootstrapping reports whether the initial feature level of the cluster is still undecided.
 	Bootstrapping func() bool
+	// AcceptedLevel returns the highest feature level that this node has prepared for.
+	AcceptedLevel func() uint64
 	// LeaderRead starts a linearizable read on a leader. It may delay the read in order to batch
 	// leadership checks.
 	LeaderRead func(r *replica.Replica, reader replica.Reader)

@@ -69,28 +69,28 @@ func (q *request) checkLevel(need requirement) bool {
 		q.rejectNotLeader()
 		return false
 	}
-	switch level, known := q.replica.Levels().Required(); {
-	case level >= need.level:
-		return true
-	case !known:
-		q.reject(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
-	default:
+	level, _ := q.replica.Levels().Required()
+	if level < need.level {
 		q.rejectLevel(need, level)
+		return false
 	}
-	return false
+	return true
 }
 
-// rejectLevel rejects a request because its group only has the given level. The rejection is
-// temporary if the cluster is about to raise the group.
+// rejectLevel rejects a request because its replica only has the given level. The rejection is
+// temporary if the group may have the required level already, or is about to get it.
 func (q *request) rejectLevel(need requirement, level uint64) {
-	if q.req.Stale && !leads(q.replica) {
-		q.rejectNotLeader() // This replica may have missed the upgrade.
-		return
-	}
-	if q.Directory.Level() >= need.level || q.Bootstrapping() {
+	requested, known := q.replica.Levels().Required()
+	switch leader := leads(q.replica); {
+	case !leader && q.AcceptedLevel() >= need.level:
+		// A follower may have missed an upgrade, but only one that its node has accepted (NODE-17).
+		q.rejectNotLeader()
+	case leader && !known:
+		q.reject(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
+	case max(requested, q.Directory.Level()) >= need.level || q.Bootstrapping():
 		q.reject(kvpb.Code_UNAVAILABLE, "the partition is about to reach the feature level of the cluster: try again")
-		return
+	default:
+		q.rejectInvalid(reasonf(kvpb.Reason_FEATURE_LEVEL_TOO_LOW, "%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
+			need.feature, need.level, level))
 	}
-	q.rejectInvalid(reasonf(kvpb.Reason_FEATURE_LEVEL_TOO_LOW, "%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
-		need.feature, need.level, level))
 }

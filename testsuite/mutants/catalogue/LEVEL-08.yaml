@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/node/front
     func: request.rejectLevel
-    old: 'q.req.Stale && !leads(q.replica)'
+    old: '!leader && q.AcceptedLevel() >= need.level'
     new: 'false'

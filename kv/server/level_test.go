@@ -1,0 +1,61 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/feature"
+)
+
+// forReadModes runs a subtest in virtual time for each kind of read.
+func forReadModes(t *testing.T, test func(t *testing.T, mode ...client.Option)) {
+	for name, mode := range map[string][]client.Option{"leader": nil, "follower": {client.WithFollower()}, "stale": {client.WithStale()}} {
+		runInVirtualTime(t, name, func(t *testing.T) { test(t, mode...) })
+	}
+}
+
+// clientOfFollower returns a client that knows only the follower among nodes 1 and 2.
+func (c *cluster) clientOfFollower() *client.Client {
+	return c.client(client.Config{Endpoints: []string{c.members[3-c.leader()]}, RequestTimeout: time.Minute})
+}
+
+// Goal: a read that needs a feature level waits until a new cluster has decided on its level.
+// Method: read through a follower while the leader waits for the third initial member.
+func TestReadsWaitForTheLevelOfANewCluster(t *testing.T) {
+	forReadModes(t, func(t *testing.T, mode ...client.Option) {
+		c := newCluster(t, 3)
+		c.tune = func(cfg *Config) { cfg.ElectionTimeout = 2 * time.Second }
+		c.start(1, true)
+		c.start(2, true)
+		cl := c.clientOfFollower()
+		read := make(chan error, 1)
+		go func() {
+			_, err := cl.TTL(t.Context(), []byte("k"), mode...)
+			read <- err
+		}()
+		time.Sleep(time.Second)
+		require.EqualValues(t, feature.LevelFirst, c.status(c.leader()).Level)
+		c.start(3, true)
+		require.NoError(t, <-read)
+	})
+}
+
+// Goal: a client that knows only a follower learns that the feature level is too low.
+// Method: the nodes either do not support the level, or lack an initial member to reach it.
+func TestReadsThroughAFollowerReportALowLevel(t *testing.T) {
+	forReadModes(t, func(t *testing.T, mode ...client.Option) {
+		for _, supported := range []uint64{feature.LevelExpiry - 1, feature.MaxLevel} {
+			c := newCluster(t, 3)
+			c.tune = func(cfg *Config) { cfg.Tuning.MaxLevel = supported }
+			c.start(1, true)
+			c.start(2, true)
+			c.put(c.leader(), "k", "v")
+			_, err := c.clientOfFollower().TTL(t.Context(), []byte("k"), mode...)
+			require.ErrorIs(t, err, client.ErrInvalid)
+			require.ErrorContains(t, err, "holdfast cluster upgrade")
+		}
+	})
+}
