@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -57,13 +58,16 @@ func (c *settingsCheck) finish(ctx context.Context) error {
 }
 
 func (c *settingsCheck) compare(table *kvpb.PlacementResponse, n *kvpb.PlacedNode, cfg *server.Config) {
+	replicasRequested := slices.ContainsFunc(c.run.Plan.Faults, func(f plan.Fault) bool {
+		return f.Kind == plan.SetReplicas && f.Param == int64(table.Replicas)
+	})
 	for _, s := range []struct {
 		name      string
 		got, want any
 		changed   bool
 	}{
 		{"partitions", int(table.Partitions), cfg.Partitions, false},
-		{"replicas", int(table.Replicas), cfg.Replicas, c.run.Plan.Has(plan.SetReplicas)},
+		{"replicas", int(table.Replicas), cfg.Replicas, replicasRequested},
 		{"address", n.Address, cfg.Members[cfg.Node], false},
 		{"zone", n.Zone, cfg.Zone, c.run.Plan.Has(plan.Rezone)},
 		{"weight", n.Weight, cmp.Or(cfg.Weight, hashing.DefaultWeight), c.run.Plan.Has(plan.Reweight)},

@@ -79,5 +79,8 @@ func (p *Plan) Upgraded(node int) time.Duration {
 // needs the consent of all members, which a node that stays down, is deaf, or whose disk hangs
 // cannot give.
 func (p *Plan) ReachesMaxLevel() bool {
-	return len(p.StayDead) == 0 && !p.Has(HangDisk) && !p.Deaf(p.Nodes+1, true)
+	return p.ReplicasRecover() && !p.Deaf(p.Nodes+1, true)
 }
+
+// ReplicasRecover reports whether every node that has replicas works again after healing.
+func (p *Plan) ReplicasRecover() bool { return len(p.StayDead) == 0 && !p.Has(HangDisk) }

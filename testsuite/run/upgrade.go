@@ -64,7 +64,10 @@ func (n *nemesis) askLevel(level uint64, until env.Instant) {
 // an upgrade. If config is not nil, only its members count. In a sharded cluster, a
 // replica that was never added to its group gets no entries, and does not count.
 func (r *runner) behindLevel(config *confchange.Config) string {
-	if !r.plan.ReachesMaxLevel() {
+	// A deaf spare can keep the cluster from raising its level, but not the groups from following it.
+	t := r.table()
+	mustFollow := t != nil && t.Cluster.Level == feature.MaxLevel && r.plan.ReplicasRecover()
+	if !r.plan.ReachesMaxLevel() && !mustFollow {
 		return ""
 	}
 	for m := range r.cluster.Running {
