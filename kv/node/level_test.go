@@ -54,8 +54,8 @@ func TestFollowerLeavesRejectionsForTheLevelToTheLeader(t *testing.T) {
 	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, resp.Reason)
 }
 
-// Goal: a node that has just started never tells a client to upgrade a cluster that has, or is about
-// to get, the highest feature level.
+// Goal: a node that has just started never tells a client to upgrade a cluster that has, or is
+// about to get, the highest feature level.
 // Method: run the jobs of a new and then of a restarted node in random orders, and read after each.
 func TestStartingNodeNeverAsksForAnUpgrade(t *testing.T) {
 	for seed := range uint64(20) {
