@@ -16,7 +16,7 @@ import (
 // Method: five processes go from 1 to 3 to 5 replicas and back, while the released client and
 // today's record their histories. With five replicas two nodes are killed, and all nodes restart
 // with the flag of the first start.
-func TestReplicasChangeUnderAReleasedClient(t *testing.T) {
+func TestUpgradedClusterChangesReplicasUnderAReleasedClient(t *testing.T) {
 	old, binary := releasedPrograms(t)[newestRelease], today(t)
 	if old == "" {
 		t.Skipf("needs the program of %s", newestRelease)
