@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -98,12 +99,15 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
+	tokens, lists := 4, 60
+	if race.Enabled { // Pebble then records a stack trace for each read, and a list takes seconds.
+		tokens, lists = 2, 6
+	}
 	for _, name := range []string{"one leader", "all leaders"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, 3, listLayouts[name])
 			cl := c.patientClient()
-			const tokens = 4
 			key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
 			ctx, stop := context.WithCancel(t.Context())
 			var writers sync.WaitGroup
@@ -122,8 +126,8 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 					}
 				})
 			}
-			for i := range 60 {
-				if i == 30 {
+			for i := range lists {
+				if i == lists/2 {
 					c.kill(2)
 					c.start(2, false)
 				}
