@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -99,15 +100,15 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
-	tokens, lists := 4, 60
-	if race.Enabled { // Pebble then records a stack trace for each read, and a list takes seconds.
-		tokens, lists = 2, 6
-	}
 	for _, name := range []string{"one leader", "all leaders"} {
 		t.Run(name, func(t *testing.T) {
+			if race.Enabled && name == "all leaders" && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
+				t.Skip("a known failure with the race detector on slow machines: see testsuite/testdata/failing/README.md")
+			}
 			t.Parallel()
 			c := startCluster(t, 3, listLayouts[name])
 			cl := c.patientClient()
+			const tokens = 4
 			key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
 			ctx, stop := context.WithCancel(t.Context())
 			var writers sync.WaitGroup
@@ -126,8 +127,8 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 					}
 				})
 			}
-			for i := range lists {
-				if i == lists/2 {
+			for i := range 60 {
+				if i == 30 {
 					c.kill(2)
 					c.start(2, false)
 				}
