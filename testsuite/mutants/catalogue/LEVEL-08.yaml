@@ -2,9 +2,7 @@ id: LEVEL-08
 title: a follower that missed an upgrade answers a stale read with a permanent error
 origin: own
 source: "package node, NODE-17"
-directed:
-  package: ./kv/node
-  run: TestFollowerLeavesRejectionsForTheLevelToTheLeader
+oracles: [rules]
 specification:
   class: other-layer
 edits:

@@ -2,9 +2,7 @@ id: LEVEL-09
 title: a read gets a permanent error while the feature level is proposed but not yet applied
 origin: own
 source: "package node, NODE-17"
-directed:
-  package: ./kv/node
-  run: TestStartingNodeNeverAsksForAnUpgrade
+oracles: [rules]
 specification:
   class: other-layer
 edits:

@@ -14,18 +14,19 @@ import (
 // New returns the checker for a run. An unsharded cluster has no control plane, apart from its
 // feature level.
 func New(e *rules.Env) rules.Checker {
-	c := &checker{env: e, nodes: make([]*nodeState, e.Cluster.Size()+1)}
+	c := &checker{levelChecker: levelChecker{e}, env: e, nodes: make([]*nodeState, e.Cluster.Size()+1)}
 	switch p := e.Cluster.Plan(); {
 	case p.Sharded():
 		return &shardedChecker{c}
 	case p.Upgrade != nil:
 		return c
 	}
-	return nil
+	return c.levelChecker
 }
 
 // checker has the hooks that all clusters need.
 type checker struct {
+	levelChecker
 	env *rules.Env
 	// nodes are the current incarnations, by number.
 	nodes []*nodeState
@@ -165,7 +166,8 @@ func (c *shardedChecker) Received(m *cluster.Member, from env.NodeID, payload []
 }
 
 // Responding implements rules.ResponseHook.
-func (c *shardedChecker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
+func (c *shardedChecker) Responding(m *cluster.Member, client env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
+	c.levelChecker.Responding(m, client, req, resp)
 	if n := c.node(m); n != nil {
 		checkRouting(&n.subject, req, resp)
 	}

@@ -8,6 +8,7 @@
 //	standing.go    what removed and unknown nodes may cause and learn
 //	tables.go      what a node does with its partition table, and how it finds the driver
 //	proposals.go   what leaders propose: configurations, feature levels and records
+//	levels.go      when a node may ask for an upgrade
 //	targets.go     the replicas that a leader must add
 //	decisions.go   the changes that the placement driver makes
 //	waiting.go     the changes that the placement driver must not postpone
