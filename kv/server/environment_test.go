@@ -20,8 +20,10 @@ import (
 
 // environment is what the nodes and clients of one test share.
 type environment struct {
-	// memory is the network of a test in virtual time. It is nil for loopback sockets.
-	memory *memnet.Process
+	// network is the network of a test in virtual time, in which memory listens and dialer connects.
+	// They are nil for loopback sockets.
+	network        *memnet.Network
+	memory, dialer *memnet.Process
 
 	mu sync.Mutex
 	// seeds depends only on the name of the test, so its nodes draw the same timeouts in each run.
@@ -55,22 +57,26 @@ func (e *environment) listen(network, address string) (net.Listener, error) {
 
 func (e *environment) dial(ctx context.Context, address string) (net.Conn, error) {
 	if e.memory != nil {
-		return e.memory.Dial(ctx, address)
+		return e.dialer.Dial(ctx, address)
 	}
 	return dial.TCP(ctx, address)
 }
 
-// linkDelay makes every call take some virtual time. Otherwise a loop of calls would keep all
-// timers from firing.
-const linkDelay = 500 * time.Microsecond
+// delayLinks makes every message of a test in virtual time take about the given time. It must be
+// called before the cluster starts.
+func (e *environment) delayLinks(delay time.Duration) {
+	e.network.SetLinks(func(memnet.Route) memnet.Link { return memnet.Link{Delay: delay * 3 / 4, Jitter: delay / 2} })
+	// The link from a machine to itself cannot be changed, so connections come from another one.
+	e.dialer = e.network.Start(netip.MustParseAddr("127.0.0.2"))
+}
 
 // bubbleAbandoned is set once a library has frozen a bubble, whose goroutines then never end.
 var bubbleAbandoned atomic.Bool
 
 // inVirtualTime runs a test in parallel with the others, in a bubble of testing/synctest. Its
 // clusters have real files, and a network in memory. However busy the machine is, no timeout
-// expires early. The test cannot have subtests, or use sockets. A test with continuous load, or of
-// what the operating system does, belongs in real time.
+// expires early. The test cannot have subtests, or use sockets. A test with continuous load needs
+// delayLinks, and a test of what the operating system does belongs in real time.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	var began atomic.Bool
@@ -78,9 +84,10 @@ func inVirtualTime(t *testing.T, test func(*testing.T)) {
 		if began.Swap(true) {
 			bubbleAbandoned.Store(true)
 		}
-		network := memnet.New(memnet.Options{})
-		network.SetLinks(func(memnet.Route) memnet.Link { return memnet.Link{Delay: linkDelay} })
-		environmentOf(t).memory = network.Start(netip.MustParseAddr("127.0.0.1"))
+		e := environmentOf(t)
+		e.network = memnet.New(memnet.Options{})
+		e.memory = e.network.Start(netip.MustParseAddr("127.0.0.1"))
+		e.dialer = e.memory
 		// Time stops when the test ends, so goroutines that end with a timeout need their time.
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		test(t)

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -95,47 +95,77 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 	}
 }
 
-// Writers move tokens between keys without a pause, so a List that is not atomic finds too many or
-// too few, and one that can starve does not return. A node is killed meanwhile.
+// tokens is the number of keys that moveTokens keeps under the prefix "token/".
+const tokens = 4
+
+// moveTokens moves tokens between keys without a pause until the test ends. A List that is not
+// atomic finds too many or too few, and one that can starve does not return.
+func moveTokens(t *testing.T, cl *client.Client) {
+	key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
+	ctx := t.Context()
+	var writers sync.WaitGroup
+	t.Cleanup(writers.Wait)
+	for token := range tokens {
+		_, err := cl.Put(ctx, key(token, 0), nil)
+		require.NoError(t, err)
+		writers.Go(func() {
+			for n := 0; ctx.Err() == nil; n++ {
+				move := []client.Item{{Kind: client.KindDelete, Key: key(token, n)}, {Kind: client.KindPut, Key: key(token, n+1)}}
+				if _, err := cl.Batch(ctx, move); err != nil && ctx.Err() == nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+}
+
+// countTokens lists the tokens of moveTokens several times.
+func countTokens(t *testing.T, cl *client.Client, times int) {
+	for i := range times {
+		res, err := cl.List(t.Context(), client.ListSpec{Prefix: []byte("token/"), CountOnly: i%2 == 0})
+		require.NoError(t, err)
+		require.Equal(t, tokens, res.Count)
+	}
+}
+
+// The test runs in virtual time, because lists only get a share of the time (RES-7), and that share
+// shrinks when a busy machine makes them slow.
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, name := range []string{"one leader", "all leaders"} {
-		t.Run(name, func(t *testing.T) {
-			if race.Enabled && name == "all leaders" && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-				t.Skip("a known failure with the race detector on slow machines: see testsuite/testdata/failing/README.md")
-			}
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
+			environmentOf(t).delayLinks(2 * time.Millisecond)
 			c := startCluster(t, 3, listLayouts[name])
 			cl := c.patientClient()
-			const tokens = 4
-			key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
-			ctx, stop := context.WithCancel(t.Context())
-			var writers sync.WaitGroup
-			defer writers.Wait()
-			defer stop()
-			for token := range tokens {
-				_, err := cl.Put(ctx, key(token, 0), nil)
-				require.NoError(t, err)
-				writers.Go(func() {
-					for n := 0; ctx.Err() == nil; n++ {
-						move := []client.Item{{Kind: client.KindDelete, Key: key(token, n)}, {Kind: client.KindPut, Key: key(token, n+1)}}
-						if _, err := cl.Batch(ctx, move); err != nil && ctx.Err() == nil {
-							t.Error(err)
-							return
-						}
-					}
-				})
-			}
-			for i := range 60 {
-				if i == 30 {
-					c.kill(2)
-					c.start(2, false)
-				}
-				res, err := cl.List(ctx, client.ListSpec{Prefix: []byte("token/"), CountOnly: i%2 == 0})
-				require.NoError(t, err)
-				require.Equal(t, tokens, res.Count)
-			}
+			moveTokens(t, cl)
+			countTokens(t, cl, 30)
+			c.kill(2)
+			c.start(2, false)
+			countTokens(t, cl, 30)
+		})
+	}
+}
+
+// RES-8: lists that have used up their share of the time still get the range from all leaders.
+func TestListsEndOnSlowLinks(t *testing.T) {
+	testsize.Require(t, testsize.Long)
+	t.Parallel()
+	roundTrips := []time.Duration{20 * time.Millisecond, 120 * time.Millisecond}
+	if os.Getenv("HOLDFAST_KNOWN_FAILURES") != "" {
+		roundTrips = append(roundTrips, 500*time.Millisecond)
+	}
+	for _, roundTrip := range roundTrips {
+		runInVirtualTime(t, roundTrip.String(), func(t *testing.T) {
+			environmentOf(t).delayLinks(roundTrip / 2)
+			c := startCluster(t, 3, func(cfg *Config) {
+				listLayouts["all leaders"](cfg)
+				cfg.ElectionTimeout = 3 * time.Second
+			})
+			cl := c.client(client.Config{RequestTimeout: 1500 * roundTrip})
+			moveTokens(t, cl)
+			countTokens(t, cl, 30)
 		})
 	}
 }

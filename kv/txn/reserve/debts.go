@@ -1,7 +1,7 @@
 package reserve
 
 import (
-	"math"
+	"math/bits"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -19,6 +19,9 @@ const (
 	// briefDivisor is the ratio of Limits.Hold to the hold of the longest brief reservation, which
 	// is also the debt that is always tolerated.
 	briefDivisor = 8
+	// The ID of a reservation adds up to maxSteps steps to the tolerated debt. The longest hold of
+	// its class equals stepsPerHold steps.
+	maxSteps, stepsPerHold = 8, 3
 )
 
 // class determines which reservations share a debt. Readers that say what they are cannot cost
@@ -30,6 +33,13 @@ func (c class) share() time.Duration {
 		return briefShare
 	}
 	return longShare
+}
+
+func (c class) longestHold(limit time.Duration) time.Duration {
+	if c.brief {
+		return limit / briefDivisor
+	}
+	return limit
 }
 
 // holding is the record of a reservation that has lost its keys.
@@ -79,14 +89,20 @@ func (d *debts) settle(now env.Instant) {
 	d.ended = d.ended[:0]
 }
 
-// forbid reports whether the debt of its class is too high for a reservation to be granted. Between
-// tolerated and twice as much, the reservation's random ID decides. Nodes with similar debts thus
-// agree, instead of each granting a different reservation that then fails on the others.
-func (d *debts) forbid(now env.Instant, r *reservation, tolerated time.Duration) bool {
+// forbid reports whether the debt of its class is too high for a reservation to be granted. limit
+// is Limits.Hold.
+//
+// A reader needs the same reservation from all leaders. With a fixed threshold, their debts would
+// fall below it at different times, and each would spend its share on a reservation that fails on
+// the others. So the reservation's random ID raises the threshold by a number of steps, each half
+// as likely as the one before. Nodes whose debts are one step apart thus agree on half of their
+// grants, and a step is about what a typical reservation adds to a debt (RES-8).
+func (d *debts) forbid(now env.Instant, r *reservation, limit time.Duration) bool {
 	paidAt := d.byClass[r.class].paidAt
 	if paidAt <= now {
 		return false
 	}
-	luck := time.Duration(r.ID>>48) * tolerated / math.MaxUint16
-	return paidAt.Sub(now)/r.class.share() > tolerated+luck
+	steps := time.Duration(min(bits.LeadingZeros64(^r.ID), maxSteps))
+	step := r.class.longestHold(limit) / stepsPerHold
+	return paidAt.Sub(now)/r.class.share() > limit/briefDivisor+steps*step
 }

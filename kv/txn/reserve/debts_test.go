@@ -2,6 +2,7 @@ package reserve
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -98,4 +99,49 @@ func TestDebtsAreKeptApart(t *testing.T) {
 	require.Greater(t, writer.turns, 2000)
 	require.Greater(t, list.turns, 2000)
 	require.Greater(t, slow.turns, 10)
+}
+
+// readFromLeaders lets readers reserve a range on three nodes again and again, and returns for each
+// round whether all nodes have granted the reservation of one reader. A round takes a different
+// time on each node, so that their debts drift apart.
+func readFromLeaders(t *testing.T, readers, rounds int, round time.Duration) (succeeded []bool) {
+	nodes := []*rig{newRig(t, DefaultLimits()), newRig(t, DefaultLimits()), newRig(t, DefaultLimits())}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range rounds {
+		ids, grants := make([]uint64, readers), make([]int, readers)
+		for i := range ids {
+			ids[i] = random.Uint64() | 1
+		}
+		for _, n := range nodes {
+			for _, id := range ids {
+				n.Reserve(n.now, Ticket{ID: id, Hold: 2 * round}, Span{Shared: true}, func() {})
+			}
+			n.Turn(n.now)
+			for i, id := range ids {
+				if n.byID[id] != nil {
+					grants[i]++
+				}
+				n.Release(id)
+			}
+			held := round - time.Duration(random.Int64N(int64(round/2)))
+			n.Turn(n.now.Add(held))
+			n.now = n.now.Add(round)
+		}
+		succeeded = append(succeeded, slices.Contains(grants, len(nodes)))
+	}
+	return succeeded
+}
+
+// RES-8: a reader that needs several leaders does not starve. A share of a twentieth allows one
+// round in 15 here.
+func TestLeadersGrantTheSameReservations(t *testing.T) {
+	const ms, rounds, window = time.Millisecond, 3000, 150
+	for _, round := range []time.Duration{10 * ms, 60 * ms, 200 * ms, 500 * ms, time.Second} {
+		for _, readers := range []int{1, 10} {
+			succeeded := readFromLeaders(t, readers, rounds, round)
+			for part := range slices.Chunk(succeeded, window) {
+				require.True(t, slices.Contains(part, true), "%d readers with rounds of %v have failed %d times", readers, round, window)
+			}
+		}
+	}
 }

@@ -28,4 +28,6 @@
 //	RES-7 Over time, reservations that write nothing on this node hold keys for at most a
 //	      fifth of the time if those are brief, and a twentieth if they are long. Shared and other
 //	      reservations have such shares each. A claim beyond its share is reported, but not granted.
+//	RES-8 Nodes whose shares are used up keep granting some of the same reservations, even if their
+//	      debts differ.
 package reserve

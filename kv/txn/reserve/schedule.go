@@ -61,7 +61,7 @@ func (t *Table) grant(now env.Instant) {
 		holder, wanted := r.obstacles()
 		until := r.since.Add(t.limits.Wait)
 		switch {
-		case t.limits.Observer.If(limit.ReservationRevoked, len(r.granted) == 0 && !r.wrote && t.debts.forbid(now, r, t.limits.Hold/briefDivisor)):
+		case t.limits.Observer.If(limit.ReservationRevoked, len(r.granted) == 0 && !r.wrote && t.debts.forbid(now, r, t.limits.Hold)):
 			t.dropPending(r)
 			return true
 		case holder == nil && !wanted:
