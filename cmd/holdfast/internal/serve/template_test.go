@@ -62,7 +62,13 @@ func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
 	}, hang, 10*time.Millisecond, "node 4 joins")
 	s, err := nodestatus.QueryNode(t.Context(), addresses[0])
 	require.NoError(t, err)
-	require.NotContains(t, s.Groups[0].Voters, uint64(4), "it founded nothing")
+	// Replicas may have moved to node 4 already, but only initial members have generation 0.
+	require.NotEmpty(t, s.Groups)
+	for _, g := range s.Groups {
+		for _, m := range g.Configuration {
+			require.False(t, m.Node == 4 && m.Generation == 0, "node 4 is an initial member of group %d", g.Group)
+		}
+	}
 }
 
 // A later node waits only for its cluster: a mistake that waiting cannot fix is rejected
