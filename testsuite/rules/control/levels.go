@@ -32,14 +32,19 @@ func (c levelChecker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Reques
 }
 
 // levelOf returns the feature level that a node has to allow for. A leader goes by its own log,
-// including the entries that it has not applied. A follower knows that it may lag.
+// including the entries that it has not applied. A follower knows that it may lag, but takes no
+// part in an upgrade after its removal.
 func (c levelChecker) levelOf(m *cluster.Member, group raft.GroupID) (level uint64) {
-	if own := m.Replica(group); own != nil && own.Raft().Role() == raft.Leader {
+	own := m.Replica(group)
+	if own == nil {
+		return 0
+	}
+	if own.Raft().Role() == raft.Leader {
 		level, _ = own.Levels().Required()
 		return level
 	}
 	for other := range c.env.Cluster.Running {
-		if r := other.Replica(group); r != nil {
+		if r := other.Replica(group); r != nil && r.Raft().Configuration().Contains(uint64(own.ID())) {
 			applied, _ := r.Level()
 			level = max(level, applied)
 		}
