@@ -80,12 +80,13 @@ func (r *Replica) grantOwnReads(e *raft.Event) {
 	}
 }
 
-// grant gives reads of any replica an index. A read keeps its first grant, which has the lowest
-// one.
+// grant gives reads of any replica an index. A read keeps its lowest grant. That need not be the
+// first one: a new leader may grant a follower's request at once, while an earlier request of that
+// follower still waits in a batch.
 func (r *Replica) grant(reads []coreRead, index uint64, e *raft.Event) {
 	g := r.group
 	for _, read := range reads {
-		if g.get(varGrantedIndex, read.number) != 0 {
+		if granted := g.get(varGrantedIndex, read.number); granted != 0 && granted <= interp.Value(index) {
 			continue
 		}
 		log := g.upTo(r.get(varLog), index)
