@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -129,14 +130,13 @@ func countTokens(t *testing.T, cl *client.Client, times int) {
 	}
 }
 
-// The test runs in virtual time, because lists only get a share of the time (RES-7), and that share
-// shrinks when a busy machine makes them slow.
+// Lists only get a share of the time (RES-7), which shrinks when a busy machine makes them slow. So
+// the test also runs in virtual time, where the race detector does not affect that share.
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	for _, name := range []string{"one leader", "all leaders"} {
-		runInVirtualTime(t, name, func(t *testing.T) {
-			environmentOf(t).delayLinks(2 * time.Millisecond)
+		test := func(t *testing.T) {
 			c := startCluster(t, 3, listLayouts[name])
 			cl := c.patientClient()
 			moveTokens(t, cl)
@@ -144,6 +144,17 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 			c.kill(2)
 			c.start(2, false)
 			countTokens(t, cl, 30)
+		}
+		t.Run(name, func(t *testing.T) {
+			if race.Enabled && name == "all leaders" && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
+				t.Skip("a known failure with the race detector on slow machines: see testsuite/testdata/failing/README.md")
+			}
+			t.Parallel()
+			test(t)
+		})
+		runInVirtualTime(t, name+" in virtual time", func(t *testing.T) {
+			environmentOf(t).delayLinks(2 * time.Millisecond)
+			test(t)
 		})
 	}
 }

@@ -2,6 +2,7 @@ package reserve
 
 import (
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -136,8 +137,12 @@ func readFromLeaders(t *testing.T, readers, rounds int, round time.Duration) (su
 // round in 15 here.
 func TestLeadersGrantTheSameReservations(t *testing.T) {
 	const ms, rounds, window = time.Millisecond, 3000, 150
+	counts := []int{1, 10}
+	if os.Getenv("HOLDFAST_KNOWN_FAILURES") != "" {
+		counts = append(counts, 100)
+	}
 	for _, round := range []time.Duration{10 * ms, 60 * ms, 200 * ms, 500 * ms, time.Second} {
-		for _, readers := range []int{1, 10} {
+		for _, readers := range counts {
 			succeeded := readFromLeaders(t, readers, rounds, round)
 			for part := range slices.Chunk(succeeded, window) {
 				require.True(t, slices.Contains(part, true), "%d readers with rounds of %v have failed %d times", readers, round, window)
