@@ -19,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/recovery"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -103,7 +104,9 @@ func TestFiveNodesLoseThree(t *testing.T) {
 			p, err = c.operators(env.NodeID(p.LeaderNode)).Placement(t.Context(), &kvpb.PlacementRequest{})
 			require.NoError(t, err)
 		}
-		return p.Driver && !slices.ContainsFunc(p.Groups, func(g *kvpb.PlacedGroup) bool { return !g.Metadata && len(g.Holds) < 3 })
+		// A group lists its third voter before the change is committed, and needs both others until then.
+		needsNode1 := func(g *kvpb.PlacedGroup) bool { return len(g.Holds) < 3 || g.Phase != placement.PhaseOK.String() }
+		return p.Driver && !slices.ContainsFunc(p.Groups, needsNode1)
 	})
 	c.Kill(1)
 	requireReadable(t, c.client(2, 6), keys, lost)
