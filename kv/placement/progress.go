@@ -24,7 +24,8 @@ const (
 	PhaseAdding
 	// PhaseCatchingUp: a replica is being copied.
 	PhaseCatchingUp
-	// PhaseSwapping: all target replicas have caught up, and become the voters.
+	// PhaseSwapping: the voters are being changed. The group may still need a majority of the
+	// previous voters.
 	PhaseSwapping
 	// PhaseWaiting: the group is waiting for other moves.
 	PhaseWaiting
@@ -252,6 +253,9 @@ func (b *observation) copied(group, node, replica uint64) uint64 {
 }
 
 func (b *observation) phase(out *GroupProgress, p *Partition, v *view) Phase {
+	if v.changesVoters() {
+		return PhaseSwapping // even if the group already has another target
+	}
 	if !b.reached(p) {
 		phase := PhaseSwapping
 		for _, id := range p.Replicas {

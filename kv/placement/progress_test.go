@@ -62,6 +62,22 @@ func TestPhasesFollowAMovement(t *testing.T) {
 	require.Equal(t, PhaseUnknown, phase())
 }
 
+// Goal: a group is swapping until its new voters are settled, even if it waits for further
+// replicas. The status relies on that to say how many nodes can fail.
+func TestUnsettledVotersAreSwapping(t *testing.T) {
+	r := newRig(t, Cluster{Partitions: 1, Replicas: 4}, 1, 2, 3, 4)
+	r.put(1, 1, 1, 2, 3, 4)
+	phase := func(settled bool, members []MemberReport) Phase {
+		r.leads(1, 1, 2, 1, members).Settled = settled
+		r.report(1, 2, 3, 4)
+		return r.progress(1).Phase
+	}
+	require.Equal(t, PhaseAdding, phase(true, voters(1, 2)))
+	require.Equal(t, PhaseAdding, phase(false, append(voters(1, 2), learner(3, 0))))
+	require.Equal(t, PhaseSwapping, phase(false, voters(1, 2, 3)))
+	require.Equal(t, PhaseAdding, phase(true, voters(1, 2, 3)))
+}
+
 // Goal: a voter is behind if it is inactive or lacks entries that were applied a report interval
 // ago.
 func TestLaggingReplicasAreNotHealthy(t *testing.T) {

@@ -103,6 +103,14 @@ func (v *view) behind(m *MemberReport) bool {
 	return m.Voter && m.Replica != v.replica && (!m.CaughtUp || m.Match < v.due)
 }
 
+// changesVoters reports whether the voters may differ from those of the last settled configuration.
+func (v *view) changesVoters() bool {
+	voters := func(members []MemberReport) []MemberReport {
+		return slices.DeleteFunc(slices.Clone(members), func(m MemberReport) bool { return !m.Voter })
+	}
+	return !v.settled && !sameVoters(voters(v.members), voters(v.settledConfig.members))
+}
+
 func sameVoters(a, b []MemberReport) bool {
 	return slices.EqualFunc(a, b, func(x, y MemberReport) bool { return x.Replica == y.Replica && x.Voter == y.Voter })
 }

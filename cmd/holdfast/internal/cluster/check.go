@@ -81,7 +81,9 @@ func (c *condition) sharded(ctx context.Context, m *Mover, reports []nodestatus.
 	sum := summarize(p, nodestatus.WithKeyspaces(ctx, p.compare(ctx, reports)))
 	c.Problems = sum.Problems
 	c.summary = fmt.Sprintf("%s, %s", sum.states(), plural.Of(int(sum.Partitions), "partition"))
-	if !sum.Spare {
+	if sum.Progress.swapping() {
+		c.summary += ", but " + swappingAdvice
+	} else if !sum.Spare {
 		c.summary += ", but if a node fails, some are unavailable until it is back"
 	}
 	c.addKeyspaces(&sum.survey)

@@ -81,8 +81,9 @@ func (p *Placement) tooFewNodes() string {
 // growing reports whether a partition lacks replicas only because it is still getting them.
 func (p *Placement) growing(g *PlacedGroup) bool {
 	lost := slices.ContainsFunc(g.Wanted, func(id uint64) bool { n := p.node(id); return n == nil || n.troubled() })
-	return g.Phase == placement.PhaseUnderReplicated.String() && !g.Metadata && len(g.Wanted) < int(p.Replicas) &&
-		p.usable(0) >= int(p.Replicas) && !lost
+	waiting := g.Phase == placement.PhaseUnderReplicated.String() && len(g.Wanted) < int(p.Replicas)
+	copying := len(g.Holds) > 0 && len(g.Holds) < min(len(g.Wanted), int(p.Replicas))
+	return (waiting || copying) && !g.Metadata && p.usable(0) >= int(p.Replicas) && !lost
 }
 
 // warnings lists what ends by itself, or may be intended.

@@ -29,13 +29,16 @@ type Progress struct {
 	LeftMS uint64 `json:"left_ms,omitempty"`
 }
 
-var phaseOK = placement.PhaseOK.String()
+var (
+	phaseOK       = placement.PhaseOK.String()
+	phaseSwapping = placement.PhaseSwapping.String()
+)
 
 // phases lists all phases, most severe first.
 var phases = []string{
 	placement.PhaseUnavailable.String(), placement.PhaseUnderReplicated.String(), placement.PhaseUnknown.String(),
 	placement.PhaseCreating.String(), placement.PhaseAdding.String(), placement.PhaseCatchingUp.String(),
-	placement.PhaseSwapping.String(), placement.PhaseCleaning.String(), placement.PhaseWaiting.String(), phaseOK,
+	phaseSwapping, placement.PhaseCleaning.String(), placement.PhaseWaiting.String(), phaseOK,
 }
 
 // Progress sums up the placement.
@@ -92,6 +95,11 @@ func (p *Placement) exhausted() bool {
 		}
 	}
 	return true
+}
+
+// swapping reports whether any group is changing its voters.
+func (g *Progress) swapping() bool {
+	return g.Phases[phaseSwapping] > 0 || g.Metadata == phaseSwapping
 }
 
 // counts is the number of partitions in each phase.

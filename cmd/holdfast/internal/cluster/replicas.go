@@ -129,7 +129,7 @@ func (r *resizing) poll(ctx context.Context, m *Mover) (over bool, _ look, _ err
 // still have to be deleted, which a silent node does only when it is back.
 func (r *resizing) finished(g *PlacedGroup) bool {
 	fits := func(nodes []uint64) bool { return len(nodes) >= r.possible && len(nodes) <= r.replicas }
-	return fits(g.Wanted) && fits(g.Holds) && g.Phase != placement.PhaseSwapping.String()
+	return fits(g.Wanted) && fits(g.Holds) && g.Phase != phaseSwapping
 }
 
 // awaited names a node that keeps partitions from changing, as the end of a line of progress.

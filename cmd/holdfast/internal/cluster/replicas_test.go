@@ -136,3 +136,26 @@ func TestStatusSaysWhatCanFailAndWhatIsRebuilt(t *testing.T) {
 		require.Contains(t, shown(t, func(w *strings.Builder) error { return summarize(placementOf(x.r), nil).print(w) }), want)
 	}
 }
+
+// A partition that grows from two voters to three needs both until the change is committed.
+func TestNoNodeIsSpareUntilAThirdVoterIsSettled(t *testing.T) {
+	status := func(group int, phase string, holds ...uint64) *Summary {
+		r := placedOn(3, 3, 3)
+		r.Groups[group].Phase, r.Groups[group].Holds = phase, holds
+		return summarize(placementOf(r), nil)
+	}
+	for _, phase := range []string{"adding", "catching up", "swapping"} {
+		sum := status(0, phase, 1, 2)
+		require.False(t, sum.Spare, phase)
+		require.Equal(t, []string{"growing to 3 replicas: partition 1"}, sum.Problems, phase)
+	}
+	for group := range 2 { // the partition and the metadata group
+		sum := status(group, "swapping", 1, 2, 3)
+		require.False(t, sum.Spare)
+		require.Nil(t, sum.ToleratedFailures)
+		require.Equal(t, "ok, but replicas are being swapped: check again before you stop a node", sum.health())
+	}
+	for _, phase := range []string{"catching up", "cleaning", "ok"} {
+		require.True(t, status(0, phase, 1, 2, 3).Spare, phase)
+	}
+}

@@ -14,6 +14,9 @@ func (p *Placement) toleratedFailures() *int {
 	least := len(p.Nodes)
 	for i := range p.Groups {
 		g := &p.Groups[i]
+		if g.Phase == phaseSwapping {
+			return nil // the previous voters may still be needed, and Holds does not list them
+		}
 		working := 0
 		for _, id := range g.Holds {
 			if n := p.node(id); n != nil && !n.Dead && !n.silent() && !slices.Contains(g.Behind, id) {
@@ -29,6 +32,8 @@ func (p *Placement) toleratedFailures() *int {
 	return &least
 }
 
+const swappingAdvice = "replicas are being swapped: check again before you stop a node"
+
 // health describes the fault tolerance of a cluster without problems. It returns "" if the cluster
 // has problems.
 func (s *Summary) health() string {
@@ -39,6 +44,8 @@ func (s *Summary) health() string {
 		return "ok, but one node has the only copy: take backups, or add two nodes (`holdfast server --join`)"
 	case s.Spare:
 		return "ok: " + s.tolerance()
+	case s.Progress.swapping():
+		return "ok, but " + swappingAdvice
 	}
 	return "ok, but if a node fails, some partitions are unavailable until it is back"
 }
