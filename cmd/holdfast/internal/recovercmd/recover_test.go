@@ -105,7 +105,9 @@ func TestFiveNodesLoseThree(t *testing.T) {
 			require.NoError(t, err)
 		}
 		// A group lists its third voter before the change is committed, and needs both others until then.
-		needsNode1 := func(g *kvpb.PlacedGroup) bool { return len(g.Holds) < 3 || g.Phase != placement.PhaseOK.String() }
+		needsNode1 := func(g *kvpb.PlacedGroup) bool {
+			return !g.Metadata && (len(g.Holds) < 3 || g.Phase == placement.PhaseSwapping.String())
+		}
 		return p.Driver && !slices.ContainsFunc(p.Groups, needsNode1)
 	})
 	c.Kill(1)
