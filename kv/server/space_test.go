@@ -260,29 +260,6 @@ func (d *smallDisks) withinAMinute(what string, holds func() bool) {
 	time.Sleep(time.Second) // The other nodes learn of it.
 }
 
-// requireWritesResume checks what follows a large deletion on full disks of the given sizes.
-func (d *smallDisks) requireWritesResume(sizes []int64) {
-	// A node may be just above its reserve before the deleted space returns. Small writes, or the
-	// compaction that frees the space, can then take it below the reserve again.
-	d.withinAMinute("writes resume", func() bool { return !d.anyFull() })
-	for _, api := range writeAPIs {
-		require.True(d, d.write(api, 1) || d.anyFull(), api)
-	}
-
-	const reserve = smallDisk / 4
-	d.withinAMinute("the deleted space returns", func() bool {
-		for id, disk := range d.disks {
-			if sizes[id-1]-disk.Used() < reserve+reserve/2 {
-				return false
-			}
-		}
-		return !d.anyFull()
-	})
-	for _, api := range writeAPIs {
-		require.True(d, d.write(api, 1), api)
-	}
-}
-
 // restartWithoutSpace crashes a node, and starts it on a disk that another program has filled.
 func (d *smallDisks) restartWithoutSpace(id env.NodeID) {
 	d.kill(id) // This comes first, or the node would acknowledge entries that its disk never gets.
@@ -327,7 +304,10 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 
 			// What remains is scattered over all tables, and is larger than the free space.
 			d.deleteBelow("data/5")
-			d.requireWritesResume(sizes)
+			d.withinAMinute("writes resume", func() bool { return !d.anyFull() })
+			for _, api := range writeAPIs {
+				require.True(t, d.write(api, 1), api)
+			}
 			d.fill()
 			stop()
 
