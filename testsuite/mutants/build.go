@@ -48,7 +48,7 @@ func NewBuilder(root string, all []Mutant) (*Builder, error) {
 	if b.dir, err = os.MkdirTemp("", "holdfast-mutants-"); err != nil {
 		return nil, err
 	}
-	if b.overlay, err = o.Write(b.dir); err != nil {
+	if b.overlay, err = overlay.Write(b.dir, o.Files()); err != nil {
 		b.Close()
 		return nil, err
 	}

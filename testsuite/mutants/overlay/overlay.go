@@ -71,8 +71,8 @@ func (o *Overlay) load(name string) (*sourcePackage, error) {
 	return pkg, nil
 }
 
-// files returns the contents of all replaced and added files, by their path in the source tree.
-func (o *Overlay) files() map[string]string {
+// Files returns the contents of all replaced and added files, by their path in the source tree.
+func (o *Overlay) Files() map[string]string {
 	files := make(map[string]string)
 	bugs := make(map[*sourcePackage][]string)
 	for file, variants := range o.changed {
@@ -89,10 +89,9 @@ func (o *Overlay) files() map[string]string {
 	return files
 }
 
-// Write writes the files to dir, which must be absolute, and returns the argument for the go
-// command's -overlay flag.
-func (o *Overlay) Write(dir string) (string, error) {
-	files := o.files()
+// Write writes the contents of files to dir, which must be absolute, and returns the argument for
+// the go command's -overlay flag.
+func Write(dir string, files map[string]string) (string, error) {
 	replace := make(map[string]string)
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		copied := filepath.Join(dir, fmt.Sprintf("%d-%s", len(replace), filepath.Base(path)))

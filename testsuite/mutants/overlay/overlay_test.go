@@ -65,7 +65,7 @@ func newTree(t *testing.T) *Overlay {
 // goBuild builds the program of a tree with its overlay.
 func goBuild(t *testing.T, o *Overlay) (binary, output string, err error) {
 	dir := t.TempDir()
-	list, err := o.Write(dir)
+	list, err := Write(dir, o.Files())
 	require.NoError(t, err)
 	binary = filepath.Join(dir, "program.exe")
 	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", list, "-o", binary, ".")
