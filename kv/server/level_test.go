@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // forReadModes runs a subtest in virtual time for each kind of read.
@@ -58,4 +60,45 @@ func TestReadsThroughAFollowerReportALowLevel(t *testing.T) {
 			require.ErrorContains(t, err, "holdfast cluster upgrade")
 		}
 	})
+}
+
+// Goal: a node that has missed an upgrade because it was removed sends its readers elsewhere.
+// Method: a cluster upgrades without node 3, which still has an old program and its replica. The node
+// either knows of its removal, or was down at that time.
+func TestNodesOutOfServiceAskForNoUpgrade(t *testing.T) {
+	for name, aware := range map[string]bool{"aware": true, "unaware": false} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, 3, func(cfg *Config) { cfg.Tuning.MaxLevel = feature.LevelExpiry - 1 })
+			c.put(1, "k", "v")
+			c.catchUp(3)
+			old := c.config(3, false)
+			if !aware {
+				c.stop(3)
+			}
+			c.remove(3)
+			if aware {
+				c.await("node 3 knows of its removal", func() bool { return c.member(3, 3) == nil })
+				c.stop(3)
+			}
+			c.tune = nil
+			for id := env.NodeID(1); id <= 2; id++ {
+				c.stop(id)
+				c.start(id, false)
+			}
+			c.await("the upgrade", func() bool {
+				operator := kvpb.NewClusterClient(dialNode(t, c.members[c.leader()], nil))
+				return must(operator.Upgrade(t.Context(), &kvpb.UpgradeRequest{})).Done
+			})
+
+			// The others are down, so that they cannot tell node 3 anything.
+			c.stop(1)
+			c.stop(2)
+			c.startWith(old)
+			resp, err := c.clients[3].Do(t.Context(), &kvpb.Request{
+				Kind: kvpb.RequestKind_READ, Stale: true, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET_TTL, Key: []byte("k")}},
+			})
+			require.NoError(t, err)
+			require.Equal(t, kvpb.Code_NOT_LEADER, resp.Code, resp.Message)
+		})
+	}
 }

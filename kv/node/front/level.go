@@ -82,8 +82,7 @@ func (q *request) checkLevel(need requirement) bool {
 func (q *request) rejectLevel(need requirement, level uint64) {
 	requested, known := q.replica.Levels().Required()
 	switch leader := leads(q.replica); {
-	case !leader && q.AcceptedLevel() >= need.level:
-		// A follower may have missed an upgrade, but only one that its node has accepted (NODE-17).
+	case !leader && q.mayHaveMissedUpgrade(need):
 		q.rejectNotLeader()
 	case leader && !known:
 		q.reject(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
@@ -93,4 +92,14 @@ func (q *request) rejectLevel(need requirement, level uint64) {
 		q.rejectInvalid(reasonf(kvpb.Reason_FEATURE_LEVEL_TOO_LOW, "%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
 			need.feature, need.level, level))
 	}
+}
+
+// mayHaveMissedUpgrade reports whether the group of a replica that does not lead may have a level
+// that the replica lacks. An upgrade waits until all nodes in service have accepted it (NODE-17). It
+// does not wait for a node that is not added yet, or that was removed, perhaps without its knowledge.
+// Only a member that hears from a leader knows that it is in service.
+func (q *request) mayHaveMissedUpgrade(need requirement) bool {
+	r := q.replica.Raft()
+	inService := r.Leader() != 0 && r.Configuration().Contains(uint64(r.ID()))
+	return !inService || q.AcceptedLevel() >= need.level
 }

@@ -8,5 +8,5 @@ specification:
 edits:
   - package: kv/node/front
     func: request.rejectLevel
-    old: '!leader && q.AcceptedLevel() >= need.level'
+    old: '!leader && q.mayHaveMissedUpgrade(need)'
     new: 'false'

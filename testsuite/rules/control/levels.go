@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/rules"
@@ -32,8 +33,8 @@ func (c levelChecker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Reques
 }
 
 // levelOf returns the feature level that a node has to allow for. A leader goes by its own log,
-// including the entries that it has not applied. A follower knows that it may lag, but takes no
-// part in an upgrade after its removal.
+// including the entries that it has not applied. A follower knows that it may lag, but not that it
+// was removed while a deposed leader still leads it.
 func (c levelChecker) levelOf(m *cluster.Member, group raft.GroupID) (level uint64) {
 	own := m.Replica(group)
 	if own == nil {
@@ -43,8 +44,10 @@ func (c levelChecker) levelOf(m *cluster.Member, group raft.GroupID) (level uint
 		level, _ = own.Levels().Required()
 		return level
 	}
+	isMember := func(of *replica.Replica) bool { return of.Raft().Configuration().Contains(uint64(own.ID())) }
+	seemsInService := isMember(own) && own.Raft().Leader() != 0
 	for other := range c.env.Cluster.Running {
-		if r := other.Replica(group); r != nil && r.Raft().Configuration().Contains(uint64(own.ID())) {
+		if r := other.Replica(group); r != nil && (isMember(r) || !seemsInService) {
 			applied, _ := r.Level()
 			level = max(level, applied)
 		}
