@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testcache"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -24,6 +24,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
@@ -69,24 +71,55 @@ var checks = []string{
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }
 
-// inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
-func inProcessSeeds(t *testing.T) (first, last uint64) {
-	text := os.Getenv("HOLDFAST_IN_PROCESS")
+// inProcessJobs returns the runs that HOLDFAST_IN_PROCESS selects: a seed, a range like 1-500, or the
+// path of a plan. Each is free running, unless it is a plan with a schedule.
+func inProcessJobs(t *testing.T) (jobs []subprocess.Job) {
+	text := os.Getenv(subprocess.Variable)
+	first, last, err := schedule.ParseRange(text)
 	switch {
-	case text != "":
-	case race.Enabled:
-		return 1, testsize.Pick[uint64](2, 4, 4)
-	default:
-		return 1, testsize.Pick[uint64](4, fullInProcessSeeds, 500)
+	case text == "" && race.Enabled:
+		first, last = 1, testsize.Pick[uint64](2, 4, 4)
+	case text == "":
+		first, last = 1, testsize.Pick[uint64](4, fullInProcessSeeds, 500)
+	case err != nil:
+		path := text
+		if !filepath.IsAbs(path) {
+			path = filepath.Join("..", path) // The user is in the root of the module.
+		}
+		p, _, err := run.ReadPlan(path)
+		require.NoError(t, err, "%s is %q, but must be like 7 or 1-500, or the path of a plan", subprocess.Variable, text)
+		return []subprocess.Job{{Plan: p, Seed: p.Seed, Schedule: p.Schedule}}
 	}
-	from, to, isRange := strings.Cut(text, "-")
-	if !isRange {
-		to = from
+	for seed := first; seed <= last; seed++ {
+		jobs = append(jobs, subprocess.Job{Seed: seed})
 	}
-	first, errFirst := strconv.ParseUint(from, 10, 63)
-	last, errLast := strconv.ParseUint(to, 10, 63)
-	require.True(t, errFirst == nil && errLast == nil && first <= last, "HOLDFAST_IN_PROCESS is %q, but must be like 7 or 1-500", text)
-	return first, last
+	return jobs
+}
+
+// inProcessEngine executes free-running jobs in this process, and the others in processes of their
+// own. It builds the program for those only if there is such a job.
+type inProcessEngine struct {
+	runner func() (*subprocess.Runner, error)
+}
+
+func newInProcessEngine(t *testing.T) inProcessEngine {
+	return inProcessEngine{runner: sync.OnceValues(func() (*subprocess.Runner, error) {
+		if err := testcache.DependOn(t.Context(), subprocess.RunnerPackage); err != nil {
+			return nil, err
+		}
+		return subprocess.Build(t.Context(), ".", t.TempDir())
+	})}
+}
+
+func (e inProcessEngine) execute(t *testing.T, job subprocess.Job) (*subprocess.Outcome, error) {
+	if job.Schedule == 0 {
+		return inprocess.ExecuteJob(t, job)
+	}
+	runner, err := e.runner()
+	if err != nil {
+		return nil, err
+	}
+	return runner.Run(t.Context(), job)
 }
 
 // Goal: real servers and clients, with gRPC, Redis and Pebble, keep their guarantees under random
@@ -116,20 +149,84 @@ func TestChaosInProcess(t *testing.T) {
 			requireAllCallsExercised(t, seeds)
 		}
 	})
-	for seed, last := inProcessSeeds(t); seed <= last; seed++ {
-		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
+	requested, err := schedule.Requested()
+	require.NoError(t, err)
+	engine := newInProcessEngine(t)
+	for _, job := range inProcessJobs(t) {
+		schedules := requested
+		if len(schedules) == 0 {
+			schedules = []uint64{job.Schedule}
+		}
+		t.Run(fmt.Sprintf("seed-%d", job.Seed), func(t *testing.T) {
 			t.Parallel()
-			r := inprocess.Execute(t, inprocess.Draw(seed), inprocess.Options{})
-			if o := r.Verdict.Outcome; o == verdict.Pass || o == verdict.Vacuous {
-				fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Took))
-			} else {
-				explainInProcess(t, r)
+			job.Dir = filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", job.Seed))
+			for _, job.Schedule = range schedules {
+				r, err := engine.execute(t, job)
+				require.NoError(t, err)
+				mu.Lock()
+				evidence.Merge(&r.Verdict.Evidence)
+				outcomes[r.Verdict.Outcome]++
+				seeds[job.Seed] = r.Calls
+				mu.Unlock()
+				reportInProcess(t, job, r)
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			evidence.Merge(&r.Verdict.Evidence)
-			outcomes[r.Verdict.Outcome]++
-			seeds[seed] = r.Calls
+		})
+	}
+}
+
+// reportInProcess prints a line for a run. If the run has failed, it prints what is needed to look at
+// it, and ends the test.
+func reportInProcess(t *testing.T, job subprocess.Job, r *subprocess.Outcome) {
+	line := summary.Run(r.Plan, &r.Verdict, r.Took)
+	if job.Schedule != 0 {
+		line += fmt.Sprintf(" (schedule %d, hash %016x)", job.Schedule, r.Hash)
+	}
+	if run.Sound(&r.Verdict) {
+		fmt.Fprintln(t.Output(), line)
+		return
+	}
+	advice := "search for a schedule that repeats it: " + job.Command()
+	if job.Schedule != 0 {
+		advice = fmt.Sprintf("repeat it: %s\nshrink it: go run ./cmd/holdfast sim shrink --time 10m %s", job.Command(), job.Dir)
+	}
+	t.Fatalf("%s\n%s\n%s\nreport and logs: %s", line, strings.Join(r.Verdict.Reasons, "\n"), advice, job.Dir)
+}
+
+// Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the same
+// time, with frequent and with rare collections. Another schedule must change the hash.
+func TestSchedulesRepeatInProcessRuns(t *testing.T) {
+	schedules, err := schedule.Requested()
+	require.NoError(t, err)
+	if len(schedules) == 0 {
+		t.Skipf("set %s=1, as `make check` does, to test schedules", schedule.Variable)
+	}
+	t.Parallel()
+	runner, err := newInProcessEngine(t).runner()
+	require.NoError(t, err)
+	hash := func(t *testing.T, seed, number uint64, gcPercent int) uint64 {
+		configured := subprocess.Runner{Program: runner.Program, Env: []string{fmt.Sprint("GOGC=", gcPercent)}}
+		r, err := configured.Run(t.Context(), subprocess.Job{Seed: seed, Schedule: number})
+		if !assert.NoError(t, err) {
+			return 0
+		}
+		return r.Hash
+	}
+	jobs := []subprocess.Job{{Seed: 1}, {Seed: 31006}} // The second seed has TLS.
+	if os.Getenv(subprocess.Variable) != "" {
+		jobs = inProcessJobs(t)
+	}
+	for i, job := range jobs {
+		t.Run(fmt.Sprintf("seed-%d", job.Seed), func(t *testing.T) {
+			var first uint64
+			var other sync.WaitGroup
+			other.Go(func() { first = hash(t, job.Seed, schedules[0], 100) })
+			second := hash(t, job.Seed, schedules[0], 400)
+			other.Wait()
+			require.Equal(t, first, second, "the run has a source of randomness that the schedule does not control")
+			t.Logf("hash %016x", first)
+			if i == 0 {
+				require.NotEqual(t, first, hash(t, job.Seed, schedules[0]+1, 400))
+			}
 		})
 	}
 }
@@ -171,13 +268,4 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	require.Contains(t, succeeded, "Redis COMMAND", "no run has listed the Redis commands")
 	maps.DeleteFunc(succeeded, func(_ string, ok bool) bool { return ok })
 	require.Empty(t, slices.Sorted(maps.Keys(succeeded)), "no run has exercised these calls: add them to a workload or an activity")
-}
-
-// explainInProcess saves a failed run, and prints what is needed to look at it.
-func explainInProcess(t *testing.T, r *inprocess.Result) {
-	dir := filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", r.Plan.Seed))
-	repeat := fmt.Sprintf("HOLDFAST_IN_PROCESS=%d go test ./testsuite -run TestChaosInProcess -count 20 -failfast", r.Plan.Seed)
-	t.Errorf("%s\n%s\nrepeat it: %s\nreport: %s\nlogs: %s", summary.Run(r.Plan, &r.Verdict, r.Took), strings.Join(r.Verdict.Reasons, "\n"),
-		repeat, filepath.Join(dir, run.ReportFile), filepath.Join(dir, "nodes.log"))
-	require.NoError(t, r.Save(dir, repeat))
 }

@@ -76,9 +76,13 @@ var bubbleAbandoned atomic.Bool
 // inVirtualTime runs a test in parallel with the others, in a bubble of testing/synctest. Its
 // clusters have real files, and a network in memory. However busy the machine is, no timeout
 // expires early. The test cannot have subtests, or use sockets. A test with continuous load needs
-// delayLinks, and a test of what the operating system does belongs in real time.
+// delayLinks, and a test of what the operating system does belongs in real time. With
+// HOLDFAST_SCHEDULE, the test runs in a process of its own and repeats exactly.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	if bubble.Delegate(t) {
+		return
+	}
 	var began atomic.Bool
 	stuck, frozen := bubble.Run(t, func(t *testing.T) {
 		if began.Swap(true) {

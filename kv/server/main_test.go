@@ -29,6 +29,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 )
 
 // TestMain raises the default of -parallel. The tests mostly wait for elections, leases and disks,
@@ -42,6 +43,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", strconv.Itoa(max(parallel, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
+	defer bubble.RemoveProgram()
 	if m.Run() != 0 || bubbleAbandoned.Load() {
 		return // Package testing exits with the result of m.Run.
 	}

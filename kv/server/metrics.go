@@ -50,10 +50,12 @@ func newMetricsServer(cfg *Config, registry *prometheus.Registry, probes *probes
 	if err != nil {
 		return nil, err
 	}
-	registry.MustRegister(
-		collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	)
+	if !cfg.Tuning.NoProcessMetrics {
+		registry.MustRegister(
+			collectors.NewGoCollector(),
+			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		)
+	}
 	mux := http.NewServeMux()
 	server := &http.Server{
 		Handler: http.MaxBytesHandler(mux, maxMetricsBody), MaxHeaderBytes: maxMetricsHeader,

@@ -43,6 +43,8 @@ type Tuning struct {
 	// Clock replaces the clock of the event loop. With read leases it must continue while the
 	// machine is suspended.
 	Clock *osio.Clock
+	// NoProcessMetrics leaves the metrics of the Go runtime and of the process out of /metrics.
+	NoProcessMetrics bool
 	// Node may change the configuration and the resources of kv/node, after Config was applied.
 	Node func(*node.Config, *node.Deps)
 	// OnPanic is described in osio.Loop. The caller must then kill the server.

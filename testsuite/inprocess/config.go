@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 // config returns the configuration with which an operator would start the process. A setting that
@@ -36,6 +37,7 @@ func (p *process) config() server.Config {
 	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
 	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
 	t.NoWriteStalls = true
+	t.NoProcessMetrics = schedule.Active() // Their values would change the length of a response.
 	if v.OwnClientDelay > 0 {
 		t.OwnClient = delayOwnClient(v.OwnClientDelay, new(atomic.Bool))
 	}

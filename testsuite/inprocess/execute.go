@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -45,15 +44,6 @@ type Result struct {
 	// full name of each method that was called, "Redis NAME" for each command that is known, and names
 	// that begin with "etcd" for the methods and protocols of etcd's API.
 	Calls map[string]bool
-}
-
-// Save writes the run to a directory. repeat is the command that executes the plan again.
-func (r *Result) Save(dir, repeat string) error {
-	return r.Result.Save(dir, scenario.Page{
-		Title:  "in-process run",
-		Facts:  []report.Fact{{Name: "virtual time", Value: r.Took.Round(time.Millisecond).String()}},
-		Replay: []report.Replay{{Command: repeat, Shows: "Executes the plan again. Goroutines are scheduled differently each time."}},
-	})
 }
 
 // Execute runs a plan and checks it. It does not fail the test if it finds a violation. It must not

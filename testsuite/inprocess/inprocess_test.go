@@ -20,9 +20,15 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
+
+func TestMain(m *testing.M) {
+	defer bubble.RemoveProgram()
+	m.Run()
+}
 
 // smallPlan returns a plan with three nodes and a client that writes for two seconds.
 func smallPlan(faults ...plan.Fault) *plan.Plan {
@@ -68,6 +74,9 @@ func TestEachFaultTakesEffect(t *testing.T) {
 			continue
 		}
 		t.Run(kind.Name, func(t *testing.T) {
+			if bubble.Delegate(t) {
+				return
+			}
 			p := smallPlan(plan.Fault{At: 300 * time.Millisecond, For: time.Second, Kind: kind, Targets: []int{2}, Leader: true, Param: 1})
 			p.Overtime, p.Settings.CompactBytes, p.Settings.SegmentBytes = 20*time.Second, 500, 4<<10
 			switch f := &p.Faults[0]; kind {
@@ -91,6 +100,9 @@ func TestEachFaultTakesEffect(t *testing.T) {
 
 // INP-3: the spare node of a sharded cluster does not run, so it cannot be killed.
 func TestFaultsWithoutEffectAreNoticed(t *testing.T) {
+	if bubble.Delegate(t) {
+		return
+	}
 	p := smallPlan(plan.Fault{Kind: plan.Kill, For: time.Second, Targets: []int{2}}, plan.Fault{Kind: plan.SwapDisks, Targets: []int{1}})
 	p.Nodes, p.Spares = 1, 1
 	p.Sharding = &plan.Sharding{Partitions: 1, Replicas: 1, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1}
@@ -102,6 +114,9 @@ func TestFaultsWithoutEffectAreNoticed(t *testing.T) {
 // Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.
 // Method: node 3 misses so much of the log that it receives a Raft snapshot, in many chunks.
 func TestAFaultHitsANodeThatReceivesASnapshot(t *testing.T) {
+	if bubble.Delegate(t) {
+		return
+	}
 	const ms = time.Millisecond
 	p := smallPlan(
 		plan.Fault{At: 100 * ms, For: 1800 * ms, Kind: plan.Kill, Targets: []int{3}},
@@ -143,6 +158,9 @@ func unsynced(name string) func(env.File, error) (env.File, error) {
 // INP-1: a server that does not sync its log survives a kill, but not a power loss. Nothing that
 // the crashed server does while it shuts down may save its data.
 func TestALogThatIsNotSyncedIsFoundByAPowerLoss(t *testing.T) {
+	if bubble.Delegate(t) {
+		return
+	}
 	neverSync := configure(func(_ *Node, cfg *server.Config) {
 		// After a flush of the engine, the nodes would notice the loss themselves, and stop serving.
 		cfg.FS, cfg.Tuning.MemTableBytes = unsyncedFS{cfg.FS}, 8<<20
@@ -182,7 +200,12 @@ func TestMisbehavingNodesAreViolations(t *testing.T) {
 			}}
 		}},
 	} {
-		t.Run(name, func(t *testing.T) { requireViolation(t, c.oracle, executeWith(t, smallPlan(), c.prepare)) })
+		t.Run(name, func(t *testing.T) {
+			if bubble.Delegate(t) {
+				return
+			}
+			requireViolation(t, c.oracle, executeWith(t, smallPlan(), c.prepare))
+		})
 	}
 }
 
@@ -220,6 +243,9 @@ func TestARunThatALibraryFreezesIsRepeated(t *testing.T) {
 
 // INP-5: the bound is one of virtual time.
 func TestAClusterThatDoesNotRecoverViolatesLiveness(t *testing.T) {
+	if bubble.Delegate(t) {
+		return
+	}
 	p := smallPlan()
 	p.Nodes, p.StayDead = 1, []int{1}
 	res := executeWith(t, p, nil)

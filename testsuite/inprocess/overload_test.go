@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -47,7 +48,7 @@ func TestHangingManifestsDelayNoWrites(t *testing.T) {
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
-		l.requirePass(t)
+		t.Run(fmt.Sprint(seed), l.requirePass)
 	}
 }
 
@@ -98,7 +99,7 @@ func TestFloodOfReadsIsPartlyServed(t *testing.T) {
 		l := drawLoadTrial(seed, "reads", "etcd")
 		l.valueBytes = 8 << 10 // a batch of responses then takes at most a third of a second
 		l.disturb = (*loadTrial).flood
-		l.requirePass(t)
+		t.Run(fmt.Sprint(seed), l.requirePass)
 	}
 }
 
@@ -211,6 +212,9 @@ func (l *loadTrial) needsNodeWithoutReplica() bool {
 }
 
 func (l *loadTrial) requirePass(t *testing.T) {
+	if bubble.Delegate(t) {
+		return
+	}
 	// A sync.Pool keeps a finished cluster and its disks alive for one collection. Left alone, each
 	// collection would find more such clusters, and postpone the next one further.
 	runtime.GC()

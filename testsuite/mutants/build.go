@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 const hunterPackage = "./testsuite/mutants/hunter"
@@ -20,7 +22,8 @@ const hunterPackage = "./testsuite/mutants/hunter"
 type Builder struct {
 	// root is the source tree; dir holds the overlay and the programs.
 	root, dir string
-	// overlay is the argument of the go command's -overlay flag.
+	// files are the changed files, and overlay is their argument of the go command's -overlay flag.
+	files   map[string]string
 	overlay string
 	// broken has the error of each mutant that was left out because its edits do not apply.
 	broken map[string]error
@@ -48,7 +51,8 @@ func NewBuilder(root string, all []Mutant) (*Builder, error) {
 	if b.dir, err = os.MkdirTemp("", "holdfast-mutants-"); err != nil {
 		return nil, err
 	}
-	if b.overlay, err = overlay.Write(b.dir, o.Files()); err != nil {
+	b.files = o.Files()
+	if b.overlay, err = overlay.Write(b.dir, b.files); err != nil {
 		b.Close()
 		return nil, err
 	}
@@ -63,13 +67,13 @@ func (b *Builder) Close() { _ = os.RemoveAll(b.dir) }
 func (b *Builder) Check(m *Mutant) error { return b.broken[m.ID] }
 
 // Environ returns the environment in which a program runs with the mutant switched on, or with no
-// mutant if m is nil.
+// mutant if m is nil. The caller's schedule does not apply to it.
 func Environ(m *Mutant) []string {
 	id := ""
 	if m != nil {
 		id = m.ID
 	}
-	return append(os.Environ(), overlay.SwitchVariable+"="+id)
+	return append(os.Environ(), overlay.SwitchVariable+"="+id, schedule.Variable+"=")
 }
 
 // Build builds the command in pkg with all bugs, and writes it to the file at program.
@@ -96,11 +100,37 @@ func (b *Builder) cleanHunter(ctx context.Context) (string, error) {
 	return b.once("clean hunter", func(program string) error { return b.build(ctx, hunterPackage, program) })
 }
 
+// runner returns the program for in-process runs, built with all bugs.
+func (b *Builder) runner(ctx context.Context) (string, error) {
+	return b.once("runner", func(program string) error {
+		flags, err := b.scheduleFlags(ctx)
+		if err != nil {
+			return err
+		}
+		return b.build(ctx, subprocess.RunnerPackage, program, flags...)
+	})
+}
+
 // tests returns the test binary of a package with all bugs.
 func (b *Builder) tests(ctx context.Context, pkg string) (string, error) {
-	return b.once(pkg, func(program string) error {
-		return b.goCommand(ctx, pkg, "test", "-c", "-vet=off", "-overlay="+b.overlay, "-o", program, pkg)
+	return b.once(pkg, func(program string) (err error) {
+		flags := []string{"-overlay=" + b.overlay}
+		if hasSchedules(pkg) {
+			if flags, err = b.scheduleFlags(ctx); err != nil {
+				return err
+			}
+		}
+		return b.goCommand(ctx, pkg, "test", append(flags, "-c", "-vet=off", "-o", program, pkg)...)
 	})
+}
+
+// scheduleFlags returns the flags for a program that has all bugs and can follow a schedule.
+func (b *Builder) scheduleFlags(ctx context.Context) ([]string, error) {
+	dir, err := os.MkdirTemp(b.dir, "schedule-")
+	if err != nil {
+		return nil, err
+	}
+	return schedule.Flags(ctx, b.root, dir, b.files)
 }
 
 // once builds a program when it is first asked for, and returns its path.

@@ -61,9 +61,6 @@ const (
 type Directed struct {
 	Package string `yaml:"package"`
 	Run     string `yaml:"run"`
-	// Runs, if set, repeats the test until it fails, at most that often. It is for load trials, which
-	// do not repeat exactly. Without the mutant, the test must pass as often.
-	Runs uint `yaml:"runs"`
 }
 
 // DefaultSeeds is the budget of a mutant in the simulation that names none.

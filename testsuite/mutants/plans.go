@@ -65,13 +65,12 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	return r, err
 }
 
-// record keeps a plan that exposes a mutant. A plan of the simulation is shrunk first, and any
-// other plan may be replaced by a more reliable one.
+// record keeps a plan that exposes a mutant. A plan of the simulation is shrunk first.
 func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) (err error) {
 	if m.Simulated() {
 		p, err = b.shrunk(ctx, m, p, m.oracleSet())
 	} else {
-		p, err = b.mostReliable(ctx, m, p)
+		_, err = b.control(ctx, m, p)
 	}
 	if err != nil {
 		return err

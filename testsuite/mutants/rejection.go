@@ -185,7 +185,7 @@ func ruleIn(output []byte) string {
 
 // rejectInTest runs the test of a Classification. A failure for another reason is no rejection.
 func (b *Builder) rejectInTest(ctx context.Context, m *Mutant) (*Rejection, error) {
-	failed, output, err := b.runTest(ctx, m.Specification.Test, m)
+	failed, output, err := b.runTest(ctx, m.Specification.Test, m, 1)
 	if err != nil || !failed {
 		return &Rejection{}, err
 	}

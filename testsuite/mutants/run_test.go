@@ -39,22 +39,6 @@ func TestRejection(t *testing.T) {
 	}
 }
 
-var runs int
-
-func TestByChance(t *testing.T) {
-	runs++
-	if runs == 3 {
-		TestSum(t)
-	}
-}
-
-func TestFlaky(t *testing.T) {
-	runs++
-	if runs == 3 {
-		t.Fail()
-	}
-}
-
 func TestBlind(t *testing.T)   {}
 func TestBroken(t *testing.T)  { t.Fail() }
 func TestSkipped(t *testing.T) { t.Skip() }
@@ -108,18 +92,11 @@ func smallCatalogue() []Mutant {
 		edit := overlay.Edit{Package: "store", Func: "Sum", Old: "+", New: "-"}
 		return Mutant{ID: test, Directed: Directed{Package: "./store", Run: test}, Edits: []overlay.Edit{edit}}
 	}
-	repeated := func(test string) Mutant {
-		m := byTest(test)
-		m.ID += "-repeated"
-		m.Directed.Runs = 5
-		return m
-	}
 	moved := bySeeds("MOVED", "true")
 	moved.Edits[0].Func = "Sum"
 	return []Mutant{
 		bySeeds("SLOW", "seed == 50 || seed == 666"), bySeeds("HARMLESS", "false"), moved,
 		byTest("TestSum"), byTest("TestBlind"), byTest("TestBroken"), byTest("TestSkipped"), byTest("TestMissing"),
-		byTest("TestByChance"), repeated("TestByChance"), repeated("TestFlaky"),
 	}
 }
 
@@ -166,8 +143,6 @@ func TestEachResultIsReported(t *testing.T) {
 		"MOVED":       "mutant MOVED: edit 1: the old code does not occur in Sum: the old code is in Fails",
 		"TestBroken":  "fails without the planted bug too",
 		"TestSkipped": "neither passed nor failed", "TestMissing": "neither passed nor failed",
-		"TestByChance": "NOT FOUND", "TestByChance-repeated": "found (directed)",
-		"TestFlaky-repeated": "fails without the planted bug too",
 	}
 	scores := newSmallBoard(t).score(t, &Options{Workers: 4})
 	require.Len(t, scores, len(want))
@@ -178,7 +153,7 @@ func TestEachResultIsReported(t *testing.T) {
 		} else {
 			require.Equal(t, want[id], s.Status(), id)
 		}
-		require.Equal(t, id == "SLOW" || id == "TestSum" || id == "TestByChance-repeated", s.Found(), id)
+		require.Equal(t, id == "SLOW" || id == "TestSum", s.Found(), id)
 	}
 }
 

@@ -1,14 +1,13 @@
 package mutants
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"os/exec"
+	"time"
 
-	"github.com/holdfastdb/holdfast/testsuite/explore"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 // Testbed is a kind of randomized run.
@@ -27,114 +26,83 @@ const (
 var defaultSeeds = map[Testbed]uint64{Simulation: DefaultSeeds, InProcess: 600, Live: 20}
 
 // shellReplays is how often a kept plan runs with real shells before the mutant is searched for.
-// Such runs do not repeat exactly.
+// Live runs do not repeat exactly, and a change of the code changes the course of a schedule.
 const shellReplays = 30
 
-// A plan is reliable if it exposes its mutant in reliableHits of trialRuns runs. A plan that rarely
-// does would make replays slow, and would sometimes miss the bug. At most trialPlans are compared.
-const reliableHits, trialRuns, trialPlans = 4, 8, 6
-
 const (
-	shellHunterPackage = "./testsuite/mutants/shellhunter"
-	serverPackage      = "./cmd/holdfast"
+	liveHunterPackage = "./testsuite/mutants/shellhunter"
+	serverPackage     = "./cmd/holdfast"
 )
 
-// huntInShells carries out a task with in-process or live runs.
-//
-// A panic in a goroutine of an in-process server ends the hunter. The hunter therefore prints,
-// before each run, the report that applies if it dies, and the last report counts.
-func (b *Builder) huntInShells(ctx context.Context, m *Mutant, t Task) (*Report, error) {
-	program, err := b.planted(ctx, shellHunterPackage)
-	if err == nil && t.Testbed == Live {
-		t.Server, err = b.planted(ctx, serverPackage)
-	}
+// huntInProcess carries out a task with in-process runs. Drawn plans have the first schedule. The
+// task's own plan keeps its seed, which also selects the settings of the servers, and is tried with
+// its schedule and the following ones.
+func (b *Builder) huntInProcess(ctx context.Context, m *Mutant, t Task) (*Report, error) {
+	program, err := b.runner(ctx)
 	if err != nil {
 		return nil, err
 	}
-	input, err := json.Marshal(t)
-	if err != nil {
-		return nil, err
-	}
-	var out, complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, program)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = Environ(m), bytes.NewReader(input), &out, &complaint
-	failure := cmd.Run()
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	r := lastReport(&out)
-	crashed := bytes.Contains(complaint.Bytes(), []byte("\ngoroutine "))
-	switch {
-	case r == nil || failure != nil && (!crashed || r.Found == nil):
-		return nil, fmt.Errorf("the hunter failed (%v):\n%s%s", cmd.ProcessState, complaint.Bytes(), out.Bytes())
-	case failure != nil:
-		r.Found.Message = complaint.String()
+	runner := subprocess.Runner{Program: program, Env: Environ(m)}
+	r := new(Report)
+	for i := range t.Seeds {
+		job := subprocess.Job{Seed: t.From + i, Schedule: 1}
+		if t.Plan != nil {
+			job = subprocess.Job{Plan: t.Plan, Schedule: max(t.Plan.Schedule, 1) + i}
+		}
+		outcome, err := runner.Run(ctx, job)
+		if err != nil {
+			return nil, err
+		}
+		r.CPU += outcome.CPU
+		if r.Add(&t, outcome.Plan, &outcome.Verdict, outcome.Took) {
+			break
+		}
 	}
 	return r, nil
 }
 
-// lastReport consumes the lines that are reports, and returns the last one or nil. Only the other
-// lines remain in the buffer.
-func lastReport(out *bytes.Buffer) (last *Report) {
-	var rest []byte
-	for line := range bytes.Lines(out.Bytes()) {
-		if r := new(Report); json.Unmarshal(line, r) == nil {
-			last = r
-		} else {
-			rest = append(rest, line...)
+// huntLive carries out a task with live runs.
+func (b *Builder) huntLive(ctx context.Context, m *Mutant, t Task) (*Report, error) {
+	program, err := b.planted(ctx, liveHunterPackage)
+	if err != nil {
+		return nil, err
+	}
+	if t.Server, err = b.planted(ctx, serverPackage); err != nil {
+		return nil, err
+	}
+	return runHunter(ctx, program, m, t)
+}
+
+// Add records an in-process or a live run, and reports whether one of its violations ends the task.
+func (r *Report) Add(t *Task, p *plan.Plan, v *verdict.Verdict, took time.Duration) bool {
+	if r.Outcomes == nil {
+		r.Outcomes = make(map[verdict.Outcome]uint64)
+	}
+	r.Runs++
+	r.Outcomes[v.Outcome]++
+	r.Virtual += took
+	for _, bad := range v.Violations {
+		wanted := t.Wants(bad.Fingerprint)
+		if wanted || r.Found == nil {
+			r.Found = &hunt.Found{
+				Seed: p.Seed, Plan: p, Outcome: v.Outcome,
+				Oracle: bad.Oracle, Fingerprint: bad.Fingerprint, Message: bad.Message, At: time.Duration(bad.At),
+			}
+		}
+		if wanted {
+			return true
 		}
 	}
-	*out = *bytes.NewBuffer(rest)
-	return last
+	return false
 }
 
 // controlInShells checks that a plan which failed with a mutant passes without it (MUT-3).
 func (b *Builder) controlInShells(ctx context.Context, m *Mutant, p *plan.Plan) (*Report, error) {
 	t := replay(p, 1, AllOracles)
 	t.Testbed = m.Testbed
-	clean, err := b.huntInShells(ctx, nil, t)
+	clean, err := b.hunt(ctx, nil, t)
 	if err != nil {
 		return nil, err
 	}
 	return clean, compareControls(clean, clean)
-}
-
-// mostReliable returns p if it is reliable. Otherwise it searches the following seeds for other
-// plans that expose the mutant, and returns the first reliable one, or the best.
-func (b *Builder) mostReliable(ctx context.Context, m *Mutant, p *plan.Plan) (*plan.Plan, error) {
-	best, most := p, 0
-	for tried := 1; ; tried++ {
-		hits, err := b.trial(ctx, m, p)
-		if err != nil {
-			return nil, err
-		}
-		if hits > most {
-			best, most = p, hits
-		}
-		if most == reliableHits || tried == trialPlans {
-			break
-		}
-		r, err := b.hunt(ctx, m, m.search(p.Seed+1, explore.All))
-		if err != nil {
-			return nil, err
-		}
-		if !r.finds(m) {
-			break
-		}
-		p = r.Found.Plan
-	}
-	_, err := b.control(ctx, m, best)
-	return best, err
-}
-
-// trial counts the runs of a plan that expose a mutant, up to reliableHits.
-func (b *Builder) trial(ctx context.Context, m *Mutant, p *plan.Plan) (hits int, err error) {
-	for left := uint64(trialRuns); left > 0 && hits < reliableHits; hits++ {
-		r, err := b.hunt(ctx, m, m.replay(p, left))
-		if err != nil || !r.finds(m) {
-			return hits, err
-		}
-		left -= r.Runs
-	}
-	return hits, nil
 }

@@ -108,8 +108,11 @@ func (r *Report) finds(m *Mutant) bool { return r.Found != nil && m.Names(r.Foun
 
 // hunt carries out a task with a mutant switched on, or with none if m is nil.
 func (b *Builder) hunt(ctx context.Context, m *Mutant, t Task) (*Report, error) {
-	if t.Testbed != Simulation {
-		return b.huntInShells(ctx, m, t)
+	switch t.Testbed {
+	case InProcess:
+		return b.huntInProcess(ctx, m, t)
+	case Live:
+		return b.huntLive(ctx, m, t)
 	}
 	program, err := b.planted(ctx, hunterPackage)
 	if err != nil {

@@ -20,6 +20,9 @@ type Plan struct {
 	Version int `json:"version"`
 	// Seed determines all random streams of the run: message loss, latencies, election timeouts.
 	Seed uint64 `json:"seed"`
+	// Schedule determines the order of goroutines in an in-process run. It is 0 if they are free
+	// running, and the other engines ignore it.
+	Schedule uint64 `json:"schedule,omitempty"`
 	// Nodes are numbered 1..Nodes.
 	Nodes int `json:"nodes"`
 	// Spares is the number of additional nodes, which are not members at first.

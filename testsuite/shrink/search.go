@@ -111,7 +111,7 @@ func Minimize(p *plan.Plan, o Options) (*Report, error) {
 	for range confirmations {
 		if again := o.Probe(r.Plan); again != s.found {
 			return nil, fmt.Errorf("the same plan had two different executions (%s, trace hash %016x; %s, trace hash %016x): "+
-				"the simulation is not deterministic, please report this", s.found.Fingerprint, s.found.TraceHash, again.Fingerprint, again.TraceHash)
+				"the runs are not deterministic, please report this", s.found.Fingerprint, s.found.TraceHash, again.Fingerprint, again.TraceHash)
 		}
 	}
 	r.Took = time.Since(begin)

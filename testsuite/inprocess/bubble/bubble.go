@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 // lookEvery is the real time between two looks at a bubble that has not ended.
@@ -21,6 +23,12 @@ const maxAttempts = 3
 // which Run returns as stuck. If the bubble freezes, Run abandons its goroutines. A freeze in a
 // library says nothing about f, so Run then calls f again in a new bubble.
 func Run(t *testing.T, f func(*testing.T)) (stuck any, frozen Freeze) {
+	if schedule.Active() {
+		// The bubble cannot freeze (SCHED-2), and a watchdog would act in real time.
+		defer func() { stuck = recover() }()
+		synctest.Test(t, f)
+		return nil, nil
+	}
 	for attempt := 1; ; attempt++ {
 		stuck, frozen = runOnce(t, f)
 		if !frozen.InLibrary() || attempt == maxAttempts {

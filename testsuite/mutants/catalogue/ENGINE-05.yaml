@@ -5,7 +5,6 @@ source: "Holdfast c365d486; STO-6"
 directed:
   package: ./testsuite/inprocess
   run: TestHangingManifestsDelayNoWrites
-  runs: 5
 edits:
   - package: kv/storage
     func: OpenPebble

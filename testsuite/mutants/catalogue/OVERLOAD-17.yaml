@@ -5,7 +5,6 @@ source: "package core, CORE-43"
 directed:
   package: ./testsuite/inprocess
   run: TestLoadTrials/overload
-  runs: 5
 edits:
   - package: kv/client/core
     func: writeWindow.hasRoom

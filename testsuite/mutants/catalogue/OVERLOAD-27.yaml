@@ -5,7 +5,6 @@ source: "package core, CORE-45"
 directed:
   package: ./testsuite/inprocess
   run: TestLoadTrials/reads-Go
-  runs: 5
 edits:
   - package: kv/client/core
     func: readWindow.hasRoom

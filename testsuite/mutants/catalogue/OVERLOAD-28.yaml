@@ -5,7 +5,6 @@ source: "package flow, FLOW-4"
 directed:
   package: ./testsuite/inprocess
   run: TestResponsesOnSlowClientLinks/goodput-etcd
-  runs: 5
 edits:
   - package: kv/flow
     func: Backlog.sheds

@@ -6,7 +6,6 @@ source: "Holdfast c365d486"
 directed:
   package: ./testsuite/inprocess
   run: TestFloodOfReadsIsPartlyServed
-  runs: 25
 edits:
   - package: kv/grpcio
     func: NewKV

@@ -5,7 +5,6 @@ source: "package flow, FLOW-4"
 directed:
   package: ./testsuite/inprocess
   run: TestResponsesOnSlowClientLinks/goodput
-  runs: 5
 edits:
   - package: kv/server
     func: problemWatch.poll

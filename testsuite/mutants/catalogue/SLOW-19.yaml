@@ -5,7 +5,6 @@ source: "Holdfast c365d486; FLOW-5"
 directed:
   package: ./testsuite/inprocess
   run: TestBackupsOfSlowClusters
-  runs: 5
 edits:
   - package: kv/flow
     func: GrantPause

@@ -1,0 +1,61 @@
+package inprocess
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+)
+
+// PlanOf returns the plan of a job, with the job's schedule.
+func PlanOf(job subprocess.Job) *plan.Plan {
+	p := job.Plan
+	if p == nil {
+		p = Draw(job.Seed)
+	}
+	p = p.Clone()
+	p.Schedule = job.Schedule
+	return p
+}
+
+// ExecuteJob executes a job in this process, and saves the run if it fails. The process must follow
+// the job's schedule, if it has one.
+func ExecuteJob(t *testing.T, job subprocess.Job) (*subprocess.Outcome, error) {
+	r := Execute(t, PlanOf(job), Options{})
+	outcome := &subprocess.Outcome{Plan: r.Plan, Verdict: r.Verdict, Took: r.Took, Calls: r.Calls, Hash: r.hash()}
+	if job.Dir == "" || run.Sound(&r.Verdict) {
+		return outcome, nil
+	}
+	shows := "Repeats this run exactly."
+	if job.Schedule == 0 {
+		shows = "Searches for an order of goroutines with which the plan fails again. Such a run repeats exactly."
+	}
+	return outcome, r.Save(job.Dir, scenario.Page{
+		Title:  "in-process run",
+		Facts:  []report.Fact{{Name: "virtual time", Value: r.Took.Round(time.Millisecond).String()}},
+		Replay: []report.Replay{{Command: job.Command(), Shows: shows}},
+	})
+}
+
+// hash computes subprocess.Outcome.Hash.
+func (r *Result) hash() uint64 {
+	digest := xxhash.New()
+	// The message of a violation can have stacks, which have addresses.
+	log, _, _ := strings.Cut(r.Log, " VIOLATION ")
+	fmt.Fprintln(digest, schedule.Hash(), log, r.Verdict.Evidence.Counters())
+	if r.History != nil {
+		// The digest accepts all writes, and the history was checked.
+		_ = history.Write(digest, r.History)
+	}
+	return digest.Sum64()
+}

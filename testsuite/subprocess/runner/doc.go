@@ -1,0 +1,3 @@
+// Command runner reads a subprocess.Job from its standard input, executes it, and writes
+// subprocess.OutcomeFile.
+package main
