@@ -53,6 +53,7 @@ func readPlan(path string) (p *plan.Plan, recorded run.Summary, err error) {
 		return nil, recorded, exit.With(exit.Failure, fmt.Errorf("cannot replay: %w", err),
 			usePlan)
 	}
+	p.Schedule = 0 // What is saved of this run belongs to the simulation.
 	return p, recorded, nil
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -41,6 +42,8 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 		Long: "Remove everything that the violation does not need from the plan of a run directory (or from a plan.json): faults,\n" +
 			"operations, clients, nodes, partitions, delays and time. The result is a directory with a plan that has the same\n" +
 			"violation, an explanation as text and as a diagram, and a Go test.\n\n" +
+			"An in-process run with a schedule is shrunk with real servers. That requires the source tree and the Go toolchain,\n" +
+			"and takes seconds for each plan, so raise --time. The result has the plan, the logs and the report.\n\n" +
 			"With --mutant, a simulator with that planted bug runs seeds, and shrinks the first run that fails, or RUN. This\n" +
 			"requires the source tree and the Go toolchain.",
 		Example: "  holdfast sim shrink runs/seed-2\n  holdfast sim shrink --mutant COMM-01\n" +
@@ -54,7 +57,7 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 			if len(o.mutants) > 0 || o.all {
 				return o.shrinkMutants(c, streams, args)
 			}
-			return o.shrinkRun(streams, args[0], printJSON(c))
+			return o.shrinkRun(c.Context(), streams, args[0], printJSON(c))
 		},
 	}
 	c.Flags().IntVar(&o.runs, "runs", 3000, "maximum number of plans to try; reproducible unless --time ends it")
@@ -63,7 +66,7 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 	config.ListVar(c.Flags(), &o.mutants, "mutant", nil, "insert these planted bugs, one at a time")
 	c.Flags().BoolVar(&o.all, "all-mutants", false, "insert each planted bug that a search can find")
 	c.Flags().Uint64Var(&o.seed, "seed", 1, "first seed, for --mutant")
-	c.Flags().StringVar(&o.root, "root", ".", "source tree, for --mutant")
+	c.Flags().StringVar(&o.root, "root", ".", "source tree, for --mutant and for in-process runs")
 	c.Flags().StringVar(&o.out, "out", "", "file for a table of the results (Markdown), for --mutant")
 	workersFlag(c, &o.workers)
 	return c
@@ -85,14 +88,19 @@ func (o *shrinkOptions) check(args []string) error {
 }
 
 // shrinkRun shrinks a run of this program.
-func (o *shrinkOptions) shrinkRun(streams *style.Streams, path string, asJSON bool) error {
+func (o *shrinkOptions) shrinkRun(ctx context.Context, streams *style.Streams, path string, asJSON bool) error {
 	p, _, err := run.ReadPlan(path)
 	if err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot shrink: %w", err), usePlan)
 	}
+	engine, err := o.engineOf(ctx, streams, p)
+	if err != nil {
+		return fmt.Errorf("cannot shrink %s: %w", path, err)
+	}
+	defer engine.close()
 	last := time.Now()
 	r, err := shrink.Minimize(p, shrink.Options{
-		Probe: shrink.Simulation(p), Runs: o.runs, Time: o.time, Workers: o.workers,
+		Probe: engine.probe, Runs: o.runs, Time: o.time, Workers: o.workers,
 		Progress: func(pass string, p *plan.Plan, runs int) {
 			if now := time.Now(); now.Sub(last) > 2*time.Second {
 				last = now
@@ -113,7 +121,7 @@ func (o *shrinkOptions) shrinkRun(streams *style.Streams, path string, asJSON bo
 	if dir == "" {
 		dir = filepath.Join(beside(path), "shrunk")
 	}
-	if err := r.Write(dir, ""); err != nil {
+	if err := engine.save(r, dir); err != nil {
 		return fmt.Errorf("saving the shrunk run: %w", err)
 	}
 	if asJSON {
@@ -153,6 +161,10 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 		ended = fmt.Sprintf(" (stopped by the limit on %s; it may shrink further)", r.Bound)
 	}
 	streams.Talk("%d runs in %s%s", r.Runs, style.Duration(r.Took), ended)
+	if r.Plan != nil && r.Plan.Schedule != 0 {
+		streams.Talk("report: %s; the command that repeats it: %s", filepath.Join(dir, run.ReportFile), filepath.Join(dir, "REPLAY.txt"))
+		return
+	}
 	streams.Talk("explanation: %s; Go test: %s", filepath.Join(dir, "story.txt"), filepath.Join(dir, shrink.TestFile))
 }
 
