@@ -23,13 +23,14 @@ const (
 	firstRelease  = "5506c95"
 	secondRelease = "ec1f492"
 	thirdRelease  = "edcdb9d7"
-	newestRelease = "c365d486"
+	fourthRelease = "c365d486"
+	newestRelease = "e9417378"
 )
 
 // newestLevel is the highest feature level of the newest release.
-const newestLevel = 8
+const newestLevel = 9
 
-var releases = []string{firstRelease, secondRelease, thirdRelease, newestRelease}
+var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, newestRelease}
 
 // setsForSize returns the sets of the newest release, and from the full size on those of all.
 func setsForSize() []set {
@@ -71,6 +72,8 @@ var (
 		{commit: secondRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 		{commit: thirdRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
 		{commit: thirdRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
+		{commit: fourthRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
+		{commit: fourthRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 		shardedSet,
 		{commit: newestRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 	}
@@ -89,6 +92,10 @@ func (s set) hasStoreLease() bool { return s.hasFullBackups() && !s.secure }
 
 // hasKeyspaces reports whether the set and its backups have keyspaces of etcd's API.
 func (s set) hasKeyspaces() bool { return s.hasFullBackups() && s.commit != thirdRelease }
+
+// hasTenant reports whether the set and its backups have a keyspace with a quota and a retention
+// time, and with users of its own if the set is secure. These need feature level 9.
+func (s set) hasTenant() bool { return s.hasKeyspaces() && s.commit != fourthRelease }
 
 // entry is what a key has.
 type entry struct {

@@ -134,6 +134,9 @@ func TestReleasedBackupsAreRestored(t *testing.T) {
 			restored, user := c.run(ctx, t, "backup", "restore", c.path("backups")), c.dial(ctx, t, c.operator)
 			requireKeys(ctx, t, user, want, s.erased)
 			c.keyspaces.each(ctx, t, c.operator, keyspace.requireRestored)
+			if s.hasTenant() {
+				requireTenant(ctx, t, c)
+			}
 			checked, err := live.Exec(ctx, "", binary, "check", "backup", c.path("backups"))
 			require.NoError(t, err)
 			require.Zero(t, checked.Code, checked)

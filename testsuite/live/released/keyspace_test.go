@@ -35,7 +35,11 @@ func (s set) keyspacePorts(t *testing.T) keyspacePorts {
 	if !s.hasKeyspaces() {
 		return nil
 	}
-	return keyspacePorts{"default": testport.Address(t), "k8s": testport.Address(t)}
+	ports := keyspacePorts{"default": testport.Address(t), "k8s": testport.Address(t)}
+	if s.hasTenant() {
+		ports[tenant] = testport.Address(t)
+	}
+	return ports
 }
 
 func (p keyspacePorts) flags(node uint64) (flags []string) {
@@ -56,26 +60,49 @@ type keyspace struct {
 	name string
 }
 
-// each calls fn for each keyspace once it is served. tlsDir is empty in an insecure cluster.
+// each calls fn for each keyspace with a recorded history, once it is served. tlsDir is empty in an
+// insecure cluster.
 func (p keyspacePorts) each(ctx context.Context, t *testing.T, tlsDir string, fn func(keyspace)) {
-	dial := new(net.Dialer).DialContext
+	for name := range p {
+		if name != tenant {
+			fn(p.open(ctx, t, name, tlsDir))
+		}
+	}
+}
+
+// open returns a client with the certificate in tlsDir, if any, once the keyspace is served.
+func (p keyspacePorts) open(ctx context.Context, t *testing.T, name, tlsDir string) keyspace {
+	var cfg *tls.Config
 	if tlsDir != "" {
 		cert, err := tls.LoadX509KeyPair(filepath.Join(tlsDir, "tls.crt"), filepath.Join(tlsDir, "tls.key"))
 		require.NoError(t, err)
-		ca, err := os.ReadFile(filepath.Join(tlsDir, "ca.crt"))
-		require.NoError(t, err)
-		cfg := &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: x509.NewCertPool(), NextProtos: []string{"h2"}}
-		cfg.RootCAs.AppendCertsFromPEM(ca)
+		cfg = trusting(t, tlsDir)
+		cfg.Certificates = []tls.Certificate{cert}
+	}
+	k := p.dial(ctx, t, name, cfg)
+	k.list(0)
+	return k
+}
+
+// trusting returns the settings of a client that trusts the CA in tlsDir, and has no certificate.
+func trusting(t *testing.T, tlsDir string) *tls.Config {
+	ca, err := os.ReadFile(filepath.Join(tlsDir, "ca.crt"))
+	require.NoError(t, err)
+	cfg := &tls.Config{RootCAs: x509.NewCertPool(), NextProtos: []string{"h2"}}
+	cfg.RootCAs.AppendCertsFromPEM(ca)
+	return cfg
+}
+
+// dial returns a client, which uses TLS unless cfg is nil.
+func (p keyspacePorts) dial(ctx context.Context, t *testing.T, name string, cfg *tls.Config) keyspace {
+	dial := new(net.Dialer).DialContext
+	if cfg != nil {
 		dial = (&tls.Dialer{Config: cfg}).DialContext
 	}
-	for name, address := range p {
-		c, err := etcdtest.Dial(address, func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) })
-		require.NoError(t, err)
-		t.Cleanup(c.Close)
-		k := keyspace{c, ctx, t, name}
-		k.list(0)
-		fn(k)
-	}
+	c, err := etcdtest.Dial(p[name], func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) })
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return keyspace{c, ctx, t, name}
 }
 
 // call repeats a request while the cluster is unavailable, as it may be on a busy machine.

@@ -16,7 +16,7 @@ import (
 // copies of the released directories, at other addresses than those which the directories name. All
 // keys are read, some are written, deleted and compared by their old versions, all nodes are
 // killed, and all is read again. Newer releases also left TTLs, leases, locks, counters, users,
-// keyspaces and a watch position.
+// keyspaces with their settings, and a watch position.
 func TestReleasedDataOpens(t *testing.T) {
 	binary := today(t)
 	for _, s := range setsForSize() {
@@ -50,6 +50,12 @@ func TestReleasedDataOpens(t *testing.T) {
 			require.NoError(t, c.StartAll(ctx, c.Ids()...))
 			requireKeys(ctx, t, user, want, append(s.erased, "user/1"))
 			c.keyspaces.each(ctx, t, c.operator, keyspace.requireOpened)
+			if s.hasTenant() {
+				requireTenant(ctx, t, c)
+			}
+			if s.hasTenant() && s.secure {
+				requireLoginLasts(ctx, t, c)
+			}
 			if s.hasStoreLease() {
 				requireStoreLease(ctx, t, c.Addresses()[0], dir)
 			}

@@ -30,6 +30,7 @@ var scripted = []string{
 	"status", "version", "get user/3", "get nothing", "put a 1", "put a 1 b 2", "cas a 2 --expect-value 1", "cas a 2 --expect-value 1",
 	"erase b", "scan --limit 3", "config show", "cluster status", "cluster nodes", "cluster partitions", "cluster ring",
 	"incr visits", "put t 1 --ttl 1h", "ttl t", "expire t 2h", "persist t", "delete t", "lease list", "keyspace list",
+	"keyspace set k8s --quota 1GiB --history 1h",
 	"bench --duration 1s --clients 2 --ops all --keys 5 --record HISTORY", "check history HISTORY",
 }
 

@@ -76,6 +76,9 @@ func (s set) record(t *testing.T, binary, root string) {
 		recordStoreLease(ctx, t, c)
 	}
 	c.keyspaces.each(ctx, t, c.operator, keyspace.recordStart)
+	if s.hasTenant() {
+		recordTenant(ctx, t, c)
+	}
 	require.NoError(t, os.Mkdir(c.path("backups"), 0o700))
 	run("backup", "create", c.path("backups"), "--rate", "0")
 

@@ -159,11 +159,14 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	}
 	// Both programs apply these changes, and must arrive at the same state.
 	keyspaces.each(ctx, t, "", keyspace.requireOpened)
+	if s.hasTenant() {
+		keyspaces.open(ctx, t, tenant, "").requireLimits()
+	}
 	m.restart(ctx, t, 3, binary, m.Stop)
 	m.restart(ctx, t, 1, old, m.Kill9)
 	m.restart(ctx, t, 1, binary, m.Stop)
 	m.restart(ctx, t, 2, binary, m.Stop)
-	if s.hasKeyspaces() {
+	if s.hasKeyspaces() && !s.hasTenant() {
 		require.Contains(t, m.setQuota(ctx, t, binary).Stderr, "upgrade all nodes")
 	}
 	raised := m.raise(ctx, t, binary)
