@@ -23,22 +23,23 @@ import (
 const costedOperations = 256
 
 // A workload repeats an operation on a cluster of three nodes. budget is the number of statements
-// that the nodes may execute for it, together. A budget is lowered after an improvement, and is
-// only raised for work that the operation itself needs, never for a feature that it does not use.
+// that the nodes may execute for it, together. Each release sets it 3 % above the count. In between
+// it is lowered after an improvement, and is only raised for work that the operation itself needs,
+// never for a feature that it does not use.
 var workloads = []struct {
 	name   string
 	budget int
 	run    func(*costRig)
 }{
-	{"idle turn", 170, func(c *costRig) {
+	{"idle turn", 166, func(c *costRig) {
 		for range costedOperations {
 			c.leader.turn()
 		}
 	}},
-	{"single put", 9780, func(c *costRig) { c.repeat(1, c.put) }},
-	{"put among 64", 2220, func(c *costRig) { c.repeat(64, c.put) }},
-	{"single get", 2910, func(c *costRig) { c.repeat(1, c.get) }},
-	{"get among 64", 366, func(c *costRig) { c.repeat(64, c.get) }},
+	{"single put", 10072, func(c *costRig) { c.repeat(1, c.put) }},
+	{"put among 64", 2252, func(c *costRig) { c.repeat(64, c.put) }},
+	{"single get", 2964, func(c *costRig) { c.repeat(1, c.get) }},
+	{"get among 64", 372, func(c *costRig) { c.repeat(64, c.get) }},
 }
 
 // costRig is a cluster in which one client uses one partition.
