@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -58,9 +59,11 @@ func (v *variant) name() string { return v.of.decl.Name.Name + "_" + switchName(
 
 // declaration returns the variant as a function of its own. A closure would not do: its
 // declarations would shadow the parameters and results, where the original assigns to them.
+//
+// The line directive has no directory, so that all clones share the compiled packages.
 func (v *variant) declaration() string {
 	file, decl := v.of.file, v.of.decl
-	return fmt.Sprintf("\n//line %s[%s]:%d\n%s%s%s%s\n", file.path, v.bug, file.lines.Line(decl.Pos()),
+	return fmt.Sprintf("\n//line %s[%s]:%d\n%s%s%s%s\n", filepath.Base(file.path), v.bug, file.lines.Line(decl.Pos()),
 		file.between(decl.Pos(), decl.Name.Pos()), v.name(), file.between(decl.Name.End(), decl.Body.Pos()), v.body)
 }
 
