@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +29,9 @@ func TestChangedSourcesRerunTheTest(t *testing.T) {
 	goTest := func() string {
 		cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", ".")
 		cmd.Dir = root
-		cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false") // CI's flags turn the cache off.
+		// CI turns the cache of results off. Its other flags must stay, or all is compiled again.
+		flags := strings.ReplaceAll(os.Getenv("GOFLAGS"), "-count=1", "")
+		cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false "+flags)
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
