@@ -1,13 +1,17 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist test test-full test-long stress branch check check-all check-changed nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
+.PHONY: help build dist test test-full test-long stress branch check check-all check-changed search nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
+
+# With the settings of the gate, all commands share their compiled packages.
+export GOFLAGS := $(shell . .ci/flags.sh && echo "$$GOFLAGS")
+export CGO_ENABLED := $(shell . .ci/flags.sh && echo "$$CGO_ENABLED")
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
 
-build: ## build the program ./holdfast
-	go build -o holdfast ./cmd/holdfast
+build: ## build the program ./holdfast; with DEBUG=1 it has the symbols for debuggers
+	go build $(if $(DEBUG),-trimpath=false -gcflags=all= -ldflags=,-ldflags='-s -w') -o holdfast ./cmd/holdfast
 
 dist: ## build archives, debs and rpms in dist/; VERSION (from git) and PLATFORMS (such as linux/amd64) are optional
 	go run -C deploy/dist -buildvcs=false . -out '$(abspath $(or $(DIST_DIR),dist))' -version '$(VERSION)' -platforms '$(PLATFORMS)'
@@ -30,11 +34,14 @@ branch: ## begin a branch: advance the base and the rotation of the gate
 check: ## run the gate: what CI runs for each change
 	.ci/run
 
-check-all: ## run all checks of the gate, without any selection
+check-all: ## run all checks of the gate and of the search, without any selection
 	.ci/run --all
 
 check-changed: ## run only the checks whose inputs differ from the commit SINCE (HEAD)
 	SINCE='$(or $(SINCE),HEAD)' .ci/run
+
+search: ## search for bugs with new seeds, or only with the steps in STEPS; SEARCH_SEED repeats a search
+	.ci/search $(STEPS)
 
 nightly: ## run the long checks, or only those in STEPS; the results are in runs/
 	.ci/nightly $(STEPS)
@@ -43,10 +50,10 @@ lint: ## run the formatter's check, vet, staticcheck, the tidiness checks and th
 	.ci/run format vet staticcheck generated tidy scripts
 
 race: ## run the tests of the packages with goroutines under the race detector
-	.ci/run race
+	.ci/search --all race
 
 fuzz: ## run each fuzz target for FUZZTIME (25000x inputs, or a time)
-	.ci/run fuzz
+	.ci/search --all fuzz
 
 fmt: ## format all Go files
 	go tool -modfile=tools.mod gofumpt -w .

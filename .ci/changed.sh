@@ -1,20 +1,20 @@
 # shellcheck shell=bash
-# Finds the files, packages and planted bugs that differ from the commit SINCE. Without SINCE,
+# Finds the files and packages that differ from the commit SINCE. Without SINCE,
 # everything counts as changed.
 
 readonly MODULE=github.com/holdfastdb/holdfast
 
 # find_changes exports CHANGED_FILES, CHANGED_PACKAGES (those that contain the files) and
 # AFFECTED_PACKAGES (those whose tests depend on the files), so that the steps inherit them. After a
-# change to the dependencies or to the gate itself, it unsets SINCE instead.
+# change to the dependencies, it unsets SINCE instead.
 find_changes() {
 	if ! git rev-parse --quiet --verify "$SINCE^{commit}" >/dev/null; then
 		echo "$SCRIPT: SINCE must be a commit, such as origin/main or HEAD, not '$SINCE'" >&2
 		exit 64
 	fi
 	CHANGED_FILES=$(files_changed_since "$SINCE" | without .ci/rotation)
-	if changed '^(go\.(mod|sum)|tools\.(mod|sum)|\.ci/(run|(changed|selection|tools)\.sh|in-tools-module))$'; then
-		echo "the dependencies or the gate differ from $SINCE, so everything is checked"
+	if changed '^go\.(mod|sum)$'; then
+		echo "the dependencies differ from $SINCE, so everything is checked"
 		unset SINCE TURN
 		return
 	fi
@@ -49,10 +49,16 @@ only_changed() {
 # imported_by prints the packages of the main module that the files below a directory import.
 imported_by() { git grep --untracked -hoE "\"$MODULE/[^\"]+" -- "$1/*.go" | sed "s,^\"$MODULE,.," | sort -u || true; }
 
-# importers_of_changes prints the packages that import a changed package directly.
+# changed_libraries prints the changed packages, without those in which only tests have changed. Such
+# a change does not affect their importers.
+changed_libraries() {
+	CHANGED_FILES=$(grep -vE '_test\.go$|/testdata/' <<<"${CHANGED_FILES-}" || true) changed_packages
+}
+
+# importers_of_changes prints the packages that import a changed library directly.
 importers_of_changes() {
 	local dir
-	for dir in ${CHANGED_PACKAGES-}; do
+	for dir in $(changed_libraries); do
 		git grep --untracked -lF "\"$MODULE/${dir#./}\"" -- '*.go' | directories || true
 	done
 }
@@ -74,8 +80,7 @@ changed_packages() {
 # directly or not. It adds the tests that read their inputs from the tree or build them.
 affected_packages() {
 	local library program=false
-	# A change to tests alone does not affect the packages that import theirs.
-	library=$(CHANGED_FILES=$(grep -vE '_test\.go$|/testdata/' <<<"$CHANGED_FILES" || true) changed_packages)
+	library=$(changed_libraries)
 	# A line for each test binary, with what it is built from.
 	go list -e -test -f '{{.ImportPath}} {{join .Deps " "}} ' ./... | sed "s, \[[^]]*\],,g; s,$MODULE,.,g" >"$LOGS/deps"
 	users() { [[ -z $1 ]] || grep -F "${1//$'\n'/$' \n'} " "$LOGS/deps" | sed 's/ .*//; s/\.test$//; s/_test$//' || true; }
@@ -90,17 +95,4 @@ affected_packages() {
 		done
 		if changed '\.go$'; then echo ./testsuite/mutants; fi # The edits of planted bugs must still apply.
 	} | sort -u | among_lines "$(cut -d ' ' -f 1 "$LOGS/deps")"
-}
-
-# changed_mutants prints the planted bugs whose own files changed, or that edit a changed package.
-changed_mutants() {
-	local dir
-	{
-		sed -nE 's,^testsuite/mutants/(catalogue|plans|plans/[a-z]+)/([^/]+)\.(yaml|json)$,\2,p' <<<"${CHANGED_FILES-}"
-		for dir in ${CHANGED_PACKAGES-}; do
-			grep -lE "package: ${dir#./}\$" testsuite/mutants/catalogue/*.yaml | sed 's,.*/,,; s,\.yaml$,,' || true
-		done
-	} | sort -u | while read -r id; do
-		[[ ! -e testsuite/mutants/catalogue/$id.yaml ]] || echo "$id"
-	done
 }

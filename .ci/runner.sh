@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs the steps of .ci/run and .ci/nightly. It works with bash 3.2, which macOS has.
+# Runs the steps of .ci/run, .ci/search and .ci/nightly. It works with bash 3.2, which macOS has.
 #
 # The script that sources this file defines the following, and ends with `main "$@"`:
 #
@@ -9,6 +9,7 @@
 #   LOGS         the directory for the output of each step and for the summary
 #   AFTER        optional, entries "STEP: OTHER...": STEP waits for those of the others that run
 #   BACKGROUND   optional, the steps that get only the CPU time that the others leave
+#   SHARED_STEPS optional, a sourced file that has some of the functions step_NAME
 #   wanted       optional, a function that fails for a step that need not run unless it is named
 #
 # Each step is a process group of its own, in which the first failing command ends the step.
@@ -40,7 +41,7 @@ in_ci() { [[ ${CI-} == true ]]; }
 # among reports whether the first argument is one of the others.
 among() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-about() { sed -n "s/^step_$1() { # //p" "$SCRIPT"; }
+about() { sed -n "s/^step_$1() { # //p" "$SCRIPT" ${SHARED_STEPS:+"$SHARED_STEPS"}; }
 
 list() {
 	local step

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Decides which checks .ci/run leaves out. The steps inherit two variables:
+# Decides which checks .ci/run and .ci/search leave out. The steps inherit two variables:
 #
 #   SINCE   the base commit. Without it, everything counts as changed.
 #   TURN    the turn of the rotation. Without it, only the checks whose inputs changed run.
@@ -25,6 +25,10 @@ benchmarks  2 benchmarks             -
 manifests   3 deploy/schema          ^deploy/
 monitoring  3 deploy/monitoring      ^deploy/
 '
+
+# After a change to one of these files, each step runs, so that the changed scripts and tools are
+# tried. The steps still select their packages, modules and planted bugs as usual.
+readonly SCRIPTS_OF_STEPS='^(tools\.(mod|sum)|\.ci/(run|search|in-tools-module|[a-z]+\.sh))$'
 
 rotation_value() { sed -n "s/^$1 //p" $ROTATION 2>/dev/null || true; }
 
@@ -76,6 +80,7 @@ module_is_due() { row_is_due "$(rotating_row 3 "$1")"; }
 
 # wanted tells the runner whether a step runs.
 wanted() {
+	if changed "$SCRIPTS_OF_STEPS"; then return 0; fi
 	if [[ -n ${SINCE-} && -z ${TURN-} ]]; then
 		case $1 in
 		compile | format | vet | staticcheck | build | tidy) changed '\.go$|(^|/)go\.(mod|sum)$' || return ;;

@@ -1,16 +1,14 @@
 # shellcheck shell=bash
-# What the steps of .ci/run and .ci/nightly share: Go's flags, installation, tests and fuzzing.
+# What the steps of .ci/run, .ci/search and .ci/nightly share: Go's flags, installation, tests and
+# fuzzing.
 
-# Much of the time here is compilation. It is quicker without information for debuggers, and with
-# fewer garbage collections in the compiler, the linker and vet. Go also records the state of the
-# repository in a build, and fails where git does not trust the checkout. Steps inherit the flags.
+# Steps inherit the flags.
 if [[ ${1-} != --step ]]; then
-	GOFLAGS="$(go env GOFLAGS) -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'"
-	GOFLAGS+=' -vet=off' # the step `vet` checks more than `go test` does
+	source .ci/flags.sh
+	GOFLAGS+=' -buildvcs=false' # recording the commit fails where git does not trust the checkout
 	GOFLAGS+=' -timeout=30m' # a step in the background can wait long for the CPU
 	# The cache of test results does not know the sources of the programs that tests build.
 	if in_ci; then GOFLAGS+=' -count=1'; fi
-	export GOFLAGS
 	# By default each process with the race detector sleeps for a second before it exits.
 	export GORACE="atexit_sleep_ms=0 ${GORACE-}"
 fi
@@ -114,7 +112,6 @@ provide_for_patroni() {
 # Debian 12 has no NATS with sync_interval, so it is built from its Go module.
 provide_for_gallery() {
 	local nats=v2.15.2
-	require_c_compiler || true # for SQLite
 	provide redis-server redis-server redis-server || true
 	provide etcd etcd-server etcd || true
 	provide_postgres postgresql
@@ -126,7 +123,6 @@ provide_for_gallery() {
 require_c_compiler() {
 	local cc
 	cc=$(go env CC)
-	export CGO_ENABLED=1
 	have "${cc%% *}" && return
 	in_ci && have apt-get && apt_install gcc libc6-dev && have "${cc%% *}" && return
 	missing "this step needs a C compiler, and there is no '$cc' here"
@@ -153,8 +149,35 @@ require_solvers() {
 go_test() {
 	local verbose=false
 	[[ $1 != -v ]] || verbose=true
-	[[ -x $STEP_DIR/testlog ]] || go build -C "$ROOT" -o "$STEP_DIR/testlog" ./internal/tools/_testlog
+	[[ -x $STEP_DIR/testlog ]] || CGO_ENABLED=0 go build -C "$ROOT" -o "$STEP_DIR/testlog" ./internal/tools/_testlog
 	go test -json "$@" | "$STEP_DIR/testlog" -v=$verbose -skips "$STEP_NOTES"
+}
+
+# go_test_race is go_test with the race detector, which only sees what threads do in parallel, and
+# so takes no schedule. The programs that the tests build have no cgo, and come from the cache.
+go_test_race() (
+	unset HOLDFAST_SCHEDULE
+	CGO_ENABLED=1 go_test -race -exec 'env CGO_ENABLED=0' "$@"
+)
+
+# use_schedule makes the following tests in virtual time repeat exactly, with the given schedule.
+# That takes edits of Go's runtime. If they do not fit this version of Go, the tests run freely,
+# except with CI=true.
+use_schedule() {
+	if go run ./testsuite/schedule/check; then
+		export HOLDFAST_SCHEDULE=$1
+	elif in_ci; then
+		echo "with CI=true, the seeded scheduler must work with $(go env GOVERSION)"
+		return 1
+	else
+		unset HOLDFAST_SCHEDULE
+		skip "the seeded scheduler does not work with $(go env GOVERSION), so these runs do not repeat exactly"
+	fi
+}
+
+# chaos_in_process runs real servers in one process: chaos_in_process FIRST_SEED COUNT [FLAG...].
+chaos_in_process() {
+	HOLDFAST_IN_PROCESS=$1-$(($1 + $2 - 1)) go_test -count=1 "${@:3}" -run TestChaosInProcess ./testsuite
 }
 
 # fuzz_all runs each fuzz target with the given function, which gets a directory and a name.
