@@ -11,7 +11,7 @@ require (
 	github.com/bsm/redislock v0.10.0
 	github.com/go-redis/redis_rate/v10 v10.0.1
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/holdfastdb/holdfast v0.0.0
+	github.com/holdfastdb/holdfast v0.0.0-00010101000000-000000000000
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/stretchr/testify v1.12.1
 )
