@@ -58,7 +58,7 @@ var checks = []string{
 	"clusters at the highest feature level", "upgrades confirmed", "calls abandoned on open connections",
 	"calls while permissions changed", "changes of health seen", "connections broken at a random byte",
 	"connections that were slow to open", "connections timed out", "leaders seen", "log entries compared",
-	"nodes that were ready after healing", "scheduled backups checked", "unsynced sectors and names lost",
+	"nodes that were ready after healing", "unsynced sectors and names lost",
 	"etcd requests beyond the default limits",
 	"etcd ranges that failed halfway", "etcd calls denied", "etcd watches that survived an outage",
 	"interrupted etcd writes with an unknown outcome", "restored keys of keyspaces compared with the model",

@@ -54,7 +54,6 @@ var activities = []struct {
 	{"relocation", newRelocation},
 	{"rotation", newRotation},
 	{"offline-check", newOfflineCheck},
-	{"archive", newArchive},
 	{"permissions", newPermissions},
 	{"keyspace", newKeyspace},
 	{"recovery", newLostMajority},

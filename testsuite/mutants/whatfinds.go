@@ -26,7 +26,7 @@ var oracles = slices.Concat(outside, []string{
 // ShellOracles are the oracles that only in-process and live runs have. They are spelled out here,
 // because the simulation's hunter must not link their packages.
 var ShellOracles = []string{
-	"archive", "connections", "cut-off", "etcd", "hot-keys", "keyspace", "leaks", "ledger", "outcomes", "permissions", "range-deletes",
+	"connections", "cut-off", "etcd", "hot-keys", "keyspace", "leaks", "ledger", "outcomes", "permissions", "range-deletes",
 	"redis", "redis-dialog", "restart", "scans", "settings", "shutdown", "space", "store", "timer",
 }
 

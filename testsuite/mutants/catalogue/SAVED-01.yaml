@@ -3,8 +3,9 @@ id: SAVED-01
 title: an incremental backup skips the records of keyspaces whose size is unchanged
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [archive, snapshot]
+directed:
+  package: ./kv/backup
+  run: TestScheduledBackupsKeepTheirInvariants
 edits:
   - package: kv/backup
     func: Changes

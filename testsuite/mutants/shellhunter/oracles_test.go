@@ -17,6 +17,6 @@ func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 		clients.OracleHotKeys, clients.OracleRangeDeletes, inprocess.OracleKeyspace, inprocess.OracleEtcd,
 		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
 		inprocess.OracleLeaks, inprocess.OracleRedisDialog, inprocess.OracleRestart, inprocess.OracleTimer,
-		inprocess.OracleConnections, inprocess.OracleArchive, inprocess.OracleCutOff, inprocess.OracleSpace,
+		inprocess.OracleConnections, inprocess.OracleCutOff, inprocess.OracleSpace,
 	}, mutants.ShellOracles)
 }
