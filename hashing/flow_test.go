@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // edge is an arc with its index, for the reference.
@@ -49,7 +51,7 @@ func cheapest(vertices int, edges []edge, s, t int) (size, cost int) {
 // Goal: the flow is valid, maximal and cheapest, and keeps FLOW-1 and FLOW-2. Method: random
 // networks, against the reference.
 func TestFlowIsLargestAndCheapest(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		vertices := rapid.IntRange(2, 8).Draw(t, "vertices")
 		net := newNetwork(vertices, 4)
 		var edges []edge

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // ledBy counts the partitions that each node leads.
@@ -92,7 +94,7 @@ func TestLeadersAreOneOffWhereReplicasPermitNoBetter(t *testing.T) {
 // Goal: RING-6 and RING-7, no choice of leaders is better. Method: tiny clusters, against every
 // choice.
 func TestNoChoiceOfLeadersIsBetter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		cfg := Config{Partitions: rapid.IntRange(1, 5).Draw(t, "partitions"), Replicas: rapid.IntRange(1, 3).Draw(t, "replicas"), VirtualNodes: 2}
 		nodes := drawNodes(t, rapid.IntRange(1, 6).Draw(t, "nodes"))
 		from := drawPlacement(t, cfg.Partitions, 6)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // step is a possible change of a placement, with its cost. A cycle of steps leads to another valid
@@ -238,7 +240,7 @@ func (x *exhaustive) try(p, partitions int, cost [2]int) {
 // Goal: RING-5, the moves are the fewest possible, as MinimalMoves says. Method: tiny clusters,
 // against every placement.
 func TestNoPlacementHasFewerMoves(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		cfg := Config{
 			Partitions: rapid.IntRange(1, 4).Draw(t, "partitions"), Replicas: rapid.IntRange(1, 4).Draw(t, "replicas"),
 			VirtualNodes: 2,

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 const (
@@ -67,7 +69,7 @@ func TestKeysStayInTheirPartitionsForEver(t *testing.T) {
 // Goal: RING-1, partitions are equal ascending ranges that begin at rangeStart. Method: exact
 // arithmetic, at every border and at random hashes.
 func TestPartitionsAreEqualAscendingRanges(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		partitions := rapid.IntRange(1, MaxPartitions).Draw(t, "partitions")
 		ring := new(big.Int).Lsh(big.NewInt(1), 64)
 		exact := func(h uint64) int {

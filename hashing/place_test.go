@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 func mustPlace(t require.TestingT, cfg Config, nodes []Node, current Placement) Placement {
@@ -163,7 +165,7 @@ func (c *cluster) live(t *rapid.T, steps int) {
 // Goal: RING-2 to RING-8 hold after every change. Method: random changes of nodes, weights, zones
 // and replicas, and arbitrary placements.
 func TestPlacementsAreFairAndMoveLeastAllLifeLong(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := cluster{limit: rapid.SampledFrom([]int{12, 12, 12, 12, 12, 64}).Draw(t, "limit"), cfg: Config{
 			Seed: rapid.Uint64().Draw(t, "seed"), VirtualNodes: rapid.IntRange(0, 8).Draw(t, "virtual"),
 			Partitions: rapid.IntRange(1, 40).Draw(t, "partitions"), Replicas: rapid.IntRange(1, 7).Draw(t, "replicas"),
@@ -213,7 +215,7 @@ func TestLargePlacementsAreFairAndMoveLeast(t *testing.T) {
 // Goal: a valid placement is kept, in any order of its followers, and the arguments are not
 // modified or shared.
 func TestPlacementThatIsRightIsKept(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		cfg := Config{Partitions: rapid.IntRange(1, 30).Draw(t, "partitions"), Replicas: rapid.IntRange(1, 5).Draw(t, "replicas")}
 		nodes := drawNodes(t, rapid.IntRange(1, 9).Draw(t, "nodes"))
 		p := mustPlace(t, cfg, nodes, nil)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // alike returns nodes 1..n of ordinary weight, without zones.
@@ -21,7 +23,7 @@ func alike(n int) []Node {
 
 // Goal: walks returns the same as one walk after the other.
 func TestWalksMeetNodesInRingOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		cfg := Config{
 			Seed: rapid.Uint64().Draw(t, "seed"), Partitions: rapid.IntRange(1, 40).Draw(t, "partitions"),
 			VirtualNodes: rapid.IntRange(0, 20).Draw(t, "virtual"),

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // exactShares is the reference for fair shares: it finds the levels by linear interpolation between
@@ -99,7 +101,7 @@ func roundings(r *big.Rat) bounds {
 // Goal: RING-4, shares are fair and add up to all replicas. Method: random weights and zones,
 // against exact fractions.
 func TestSharesAreFairToTheFraction(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		nodes := drawNodes(t, rapid.IntRange(1, 20).Draw(t, "nodes"))
 		partitions, replicas := rapid.IntRange(1, 100).Draw(t, "partitions"), rapid.IntRange(1, len(nodes)).Draw(t, "replicas")
 		zones, of := zonesOf(nodes, replicas)
@@ -140,7 +142,7 @@ func TestSharesOfKnownClusters(t *testing.T) {
 // Goal: RING-3, the bounds of zones permit exactly the even spreads. Method: every count of
 // replicas by zone.
 func TestZoneBoundsAreTheEvenSpreads(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		sizes := rapid.SliceOfN(rapid.IntRange(1, 4), 1, 4).Draw(t, "sizes")
 		var nodes []Node
 		for z, size := range sizes {

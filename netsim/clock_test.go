@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -49,7 +50,7 @@ func TestDrift(t *testing.T) {
 // Goal: ticks come at the first nanosecond that is not too early at any drift, and
 // the monotonic clock never goes back (SIM-11). Method: rapid over drifts and delays.
 func TestDriftingTimersAreExact(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		w, a, _ := pair(t, Config{})
 		c := w.Process(1).Clock()
 		last := a.h.Now()

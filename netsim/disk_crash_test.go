@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -76,7 +77,7 @@ func scribble(t *rapid.T, f env.File, v *versions) {
 // crashed runs rounds of scribbling and power losses; check checks what is left.
 func crashed(t *testing.T, cfg DiskConfig, check func(rt *rapid.T, v *versions, got []byte)) Stats {
 	var total Stats
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		d := NewDisk(rapid.Uint64().Draw(rt, "seed"), cfg)
 		put(rt, d, "f", "", true)
 		syncDir(rt, d, "/")
@@ -224,7 +225,7 @@ func (n names) sync() {
 // meant since (SIM-9). Method: rapid against a model; all contents are synced.
 func TestNamesAreOldOrNew(t *testing.T) {
 	all := []string{"a", "b", "c"}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		d := NewDisk(rapid.Uint64().Draw(rt, "seed"), DiskConfig{Prefix: 0.5})
 		model := names{"a": {"<none>"}, "b": {"<none>"}, "c": {"<none>"}}
 		for i := range rapid.IntRange(1, 12).Draw(rt, "ops") {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -195,7 +196,7 @@ func (w *twin) namespace(kind string) {
 // Goal: without crashes the disk looks like Pebble's MemFS (SIM-8). Method: rapid, the
 // same random operations on both, compared after each.
 func TestVisibleSemanticsMatchMemFS(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		w := &twin{
 			t: rt, fs: [2]env.FS{NewDisk(1, DiskConfig{}), memFS{vfs.NewMem()}}, files: make(map[string][2]env.File),
 		}

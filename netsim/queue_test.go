@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
 // Goal: the event queue is a stable priority queue. Method: rapid against a sorted
 // model, with pushes and pops mixed.
 func TestQueueIsAStablePriorityQueue(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		var q queue
 		type item struct {
 			at env.Instant

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
@@ -192,7 +193,7 @@ func TestClusterSafetyWhileTheGroupChanges(t *testing.T) {
 
 // Claim: the same, for schedules that rapid chooses and shrinks. Method: each draw is one step.
 func TestClusterSafetyRapid(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := rapid.SampledFrom([]int{3, 5}).Draw(t, "replicas")
 		c := newCluster(t, n, rapid.Uint64Range(0, 1000).Draw(t, "seed"), nil)
 		c.elect()

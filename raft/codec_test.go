@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -37,7 +38,7 @@ func drawMessage(t *rapid.T) Message {
 
 // Claim: messages survive the codec; cut or extended ones are refused. Method: random messages.
 func TestMessageRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		m := drawMessage(t)
 		b := AppendMessage([]byte("before"), &m)[len("before"):]
 		got, err := DecodeMessage(b)
@@ -53,7 +54,7 @@ func TestMessageRoundTrip(t *testing.T) {
 
 // Claim: consecutive entries survive the codec, with the right size. Method: random entries.
 func TestEntryRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		m := drawMessage(t)
 		var b []byte
 		for i := range m.Entries {

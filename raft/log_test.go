@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // logModel is a log as a plain slice that starts after start; disk is what was written, durable how
@@ -68,7 +70,7 @@ func (m *logModel) replace(t *rapid.T, l *raftLog, term uint64) {
 // Claim LOG-1..4 (REPL-17): any order of operations gives the result of a plain slice, and returned
 // slices never change. Method: a random state machine against logModel.
 func TestLogStateMachine(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLog(&Restored{}, rapid.SampledFrom([]int{1, 100, 1 << 20}).Draw(t, "cache"))
 		m := &logModel{prefixes: map[uint64][]Entry{}}
 		term := uint64(1)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/rafttest"
 )
@@ -79,7 +80,7 @@ func TestPaper52_TimeoutsAreRandomised(t *testing.T) {
 // Goal: a server votes for one candidate per term, repeatedly (§5.2, Figure 2). Method: random
 // requests and restarts.
 func TestPaper52_VotesForAtMostOneCandidatePerTerm(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLone(t, 5, 1, nil)
 		granted := map[uint64]raft.ReplicaID{}
 		for range rapid.IntRange(1, 30).Draw(t, "requests") {
@@ -103,7 +104,7 @@ func TestPaper52_VotesForAtMostOneCandidatePerTerm(t *testing.T) {
 // Goal: a candidate needs votes of a majority (§5.2). Method: all sizes, random and duplicate
 // responses.
 func TestPaper52_MajorityOfDistinctVotersWins(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(2, 7).Draw(t, "servers")
 		l := newLone(t, n, 0, nil)
 		l.timeout()

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/rafttest"
 )
@@ -136,7 +137,7 @@ func appendModel(log []uint64, prev, prevTerm uint64, entries []uint64) ([]uint6
 // Goal: only conflicts are overwritten, from the first on (§5.3, §5.5). Method: random logs and
 // reordered appends, against a literal Figure 2.
 func TestPaper53_OnlyConflictsAreOverwritten(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		log := func(name string) []uint64 {
 			terms := rapid.SliceOfN(rapid.Uint64Range(1, 4), 0, 8).Draw(t, name)
 			slices.Sort(terms)
@@ -213,7 +214,7 @@ func TestPaper53_LeaderRepairsTheLogsOfFigure7(t *testing.T) {
 // Goal: repair needs at most one rejection per conflicting term (§5.3). Method: random logs of few
 // terms.
 func TestPaper53_BackingUpCostsATermNotAnEntry(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		log := func(name string, from uint64) (terms []uint64) {
 			for term := from; term <= 8; term += 2 {
 				for range rapid.IntRange(0, 20).Draw(t, name) {

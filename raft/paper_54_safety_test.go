@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/rafttest"
 )
@@ -189,7 +190,7 @@ func (s *storm) step() {
 // durable. Method: random schedules with faults; rafttest checks after each input.
 func TestPaperFig3_PropertiesHoldUnderAnySchedule(t *testing.T) {
 	var elections, committed uint64
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		cfg := rafttest.DefaultConfig(rapid.SampledFrom([]int{3, 3, 5}).Draw(t, "servers"))
 		cfg.PreVote, cfg.CheckQuorum = rapid.Bool().Draw(t, "prevote"), rapid.Bool().Draw(t, "checkquorum")
 		cfg.MaxAppendBytes, cfg.MaxCacheBytes, cfg.MaxInflightAppends = 70, 70, 2

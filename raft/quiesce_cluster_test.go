@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
@@ -258,7 +259,7 @@ func TestQuiescentGroupsAreSafeAndNeverWedge(t *testing.T) {
 
 // Goal: the same, for schedules that rapid chooses and shrinks. Method: each draw is one step.
 func TestQuiescentGroupsRapid(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := rapid.SampledFrom([]int{3, 5}).Draw(t, "replicas")
 		c := newCluster(t, n, rapid.Uint64Range(0, 1000).Draw(t, "seed"), func(cfg *Config) { cfg.QuiesceAfter = testHeartbeat })
 		w := watched(c, rapid.Bool().Draw(t, "restarts are noticed"))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -68,7 +69,7 @@ func complete(t *rapid.T, r *history.Recorder, id history.OpID, kind history.Kin
 // Goal: HIS-5, what is written is read back identically, and written again gives the same bytes.
 // Method: random histories through writer and reader.
 func TestHistoryRoundTrips(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		var b, again bytes.Buffer
 		require.NoError(t, history.Write(&b, h))
@@ -83,7 +84,7 @@ func TestHistoryRoundTrips(t *testing.T) {
 // Goal: HIS-5, a file cut off anywhere is an error, never a shorter history. Method: cut random
 // histories at every byte but the last newline.
 func TestEveryCutIsNoticed(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var b bytes.Buffer
 		require.NoError(t, history.Write(&b, randomHistory(t)))
 		cut := rapid.IntRange(0, b.Len()-2).Draw(t, "cut")

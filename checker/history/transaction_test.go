@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -46,7 +47,7 @@ func randomTxnOp(t *rapid.T, text *rapid.Generator[string]) history.TxnOp {
 // Method: random histories of both through writer and reader.
 func TestTransactionsRoundTrip(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "a", "b\x00", "\xff\xfe", "ü\n<&>", "\u2028"})
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		r := history.NewRecorder()
 		for i := range rapid.IntRange(1, 8).Draw(t, "n") {
 			var ops []history.TxnOp

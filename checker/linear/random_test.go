@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/internal/checkertest"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -29,7 +30,7 @@ func draw(t *rapid.T, clients int, lossy float64) *history.History {
 // Goal: LIN-1, no false alarm. Method: histories of a correct register with random points of
 // effect, versions left out and outcomes lost.
 func TestHistoriesOfACorrectRegisterPass(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := draw(t, rapid.IntRange(1, 5).Draw(t, "clients"), rapid.SampledFrom([]float64{0, 0.1, 0.4}).Draw(t, "lossy"))
 		res := linear.Check(h, linear.Options{})
 		require.Empty(t, res.Findings, checkertest.Listing(h))
@@ -52,7 +53,7 @@ func next(h *history.History) int64 {
 // Goal: a value cannot come back. Method: after any concurrent history, two writes and a read of
 // the first.
 func TestOverwrittenValueReadLaterIsRejected(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := draw(t, 4, 0.1)
 		at := next(h)
 		h.Operations = append(h.Operations, put(at, at+2, "first", 0), put(at+3, at+4, "second", 0))
@@ -67,7 +68,7 @@ func TestOverwrittenValueReadLaterIsRejected(t *testing.T) {
 // changing one response or dropping one write whose value was read must always be illegal.
 func TestChangedResponsesOfASequentialHistoryAreRejected(t *testing.T) {
 	var changed int
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := simulate(rapid.Uint64().Draw(t, "seed"), 40, 1, 0, 0)
 		var seen []int
 		for i := range h.Operations {

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // simulate lets clients use one correct object. Values are unique unless repeat is set.
@@ -68,7 +69,7 @@ const fewSteps = 20_000
 // alone says. Method: histories of atomic objects, half of them with changed answers.
 func TestRulesAgreeWithTheSearch(t *testing.T) {
 	violations := map[objects.Model]int{}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		for _, m := range simulatedModels {
 			for range 5 {

@@ -58,7 +58,7 @@ var sets = map[string]string{
 	"shells":    "kv/auth kv/client kv/etcd kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
-	"harness": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
+	"harness": "netsim/... checker/... testsuite/... internal/property testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
 		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
@@ -90,10 +90,12 @@ func roleOf(dir string) role {
 }
 
 // allows reports whether a file may import a package. Tests may use more, but what is kept to a few
-// packages stays there, and netsim sees nothing else of this module.
+// packages stays there, and netsim sees nothing else of this module but internal/property.
 func (r role) allows(s source, imp string) bool {
-	return matches(r.may, imp) || s.generated && matches("grpc", imp) ||
-		s.test && matches("* vfs", imp) && !(matches("netsim/...", s.dir) && matches("ours", imp))
+	hiddenFromNetsim := matches("netsim/...", s.dir) && matches("ours", imp) && imp != "internal/property"
+	forTests := s.test && matches("* vfs", imp) && !hiddenFromNetsim
+	forGenerated := s.generated && matches("grpc", imp)
+	return matches(r.may, imp) || forTests || forGenerated
 }
 
 // badImports finds the imports that no row allows, and the chains of imports that lead where they

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // memoryChain holds the files of a chain.
@@ -44,7 +46,7 @@ func (m *memoryChain) add(t require.TestingT, after time.Duration, state []Entry
 // BAK-6: a chain yields the TTLs of its last backup, although versions stay the same, leases are
 // renewed, and the clock of the backups differs from the cluster's.
 func TestChainsYieldTheLastTTLs(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		duration := func(label string, least, most time.Duration) time.Duration {
 			return time.Duration(rapid.Int64Range(least.Milliseconds(), most.Milliseconds()).Draw(t, label)) * time.Millisecond
 		}

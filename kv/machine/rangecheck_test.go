@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -35,7 +36,7 @@ func TestRangeChecksSeeExactlyTheChangesInTheirRange(t *testing.T) {
 	limits := tinyLimits()
 	limits.MaxResult = 4 // a command may scan 16 bytes
 	keys := []string{"a", "b", "b\x00", "c", "\xff"}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		single := open(t, openEngine(t, vfs.NewMem(), 0), limits)
 		var log []raft.Entry
 		var statuses []machine.Status

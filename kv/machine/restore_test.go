@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -161,7 +162,7 @@ func (l *life) install() {
 // know stay valid, whatever happens to the key and its cluster. Method: random writes, deletes,
 // restarts, snapshots and restores.
 func TestVersionsNeverGoBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := &life{t: t, newest: map[string]uint64{}, present: map[string]modelValue{}}
 		l.bootstrap()
 		for i := range rapid.IntRange(1, 60).Draw(t, "steps") {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -22,7 +23,7 @@ func bytesOf(least, most int) *rapid.Generator[string] {
 // Goal: consecutive pages give every key with the prefix once, in order. Method: random keys and
 // page sizes, compared with a sorted list.
 func TestPagesOfAScanCoverThePrefix(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		key := bytesOf(1, 4)
 		keys := rapid.SliceOfN(key, 0, 12).Draw(t, "keys")
 		m := open(t, openEngine(t, vfs.NewMem(), 0), tinyLimits())

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -244,7 +245,7 @@ func requireSame(t *rapid.T, want, got machine.Result) {
 
 // Goal: all results and reads match the model. Method: random logs with retries and expiry.
 func TestTheMachineDoesWhatTheModelDoes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		m := open(t, openEngine(t, vfs.NewMem(), 0), tinyLimits())
 		ref := newModel(tinyLimits(), d.raised)
@@ -278,7 +279,7 @@ func cloneResult(r machine.Result) machine.Result {
 // Goal: batches and restarts change no result, hash or record (MACH-8). Method: one log in two
 // machines.
 func TestSplitsAndRestartsDoNotMatter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		one := openEngine(t, vfs.NewMem(), 0)
 		two := openEngine(t, vfs.NewMem(), 0)
@@ -303,7 +304,7 @@ func TestSplitsAndRestartsDoNotMatter(t *testing.T) {
 // (MACH-2; mutants COMM-12, COMM-13). Method: crash with random loss, replay, and compare with a
 // machine that did not crash.
 func TestReplayAfterACrashLeadsToTheSameState(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		steady := openEngine(t, vfs.NewMem(), 0)
 		m := open(t, steady, tinyLimits())

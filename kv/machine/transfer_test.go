@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -101,7 +102,7 @@ func (r *receiver) receive(x *machine.Export, id machine.StageID) *machine.Stage
 // (mutants SNAP-01, SNAP-07, SESS-01, SESS-02, COMM-12, COMM-13). Method: export at a random point,
 // stage with crashes and other chunk sizes, install, then apply the same entries to both.
 func TestAnInstalledSnapshotIsTheStateItWasTakenOf(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		at := rapid.IntRange(1, len(d.entries)).Draw(t, "export at")
 		ea := openEngine(t, vfs.NewMem(), 0)
@@ -157,7 +158,7 @@ func requireIntact(t require.TestingT, e env.Reader) []machine.GroupReport {
 // Goal: a stage continues with another replica's export, and can be exported in turn. Method: two
 // replicas with the same log, half from each; then from the receiver to a third.
 func TestAnyReplicasExportContinuesAStage(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		var exports []*machine.Export
 		for range 2 {
@@ -185,7 +186,7 @@ func TestAnyReplicasExportContinuesAStage(t *testing.T) {
 // Goal: a chunk depends on the state, the previous key and its size alone. Method: read in any
 // order.
 func TestChunksAreDeterministic(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
 		m := open(t, openEngine(t, vfs.NewMem(), 0), tinyLimits())
 		feed(t, m, d.entries)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -228,7 +229,7 @@ func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
 // applies random entries one by one, one that is opened again before each, and one that applies all
 // at once.
 func TestTransactionsSurviveRestarts(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		engine := openEngine(rt, vfs.NewMem(), 0)
 		one := open(rt, engine, tinyLimits())
 		opened := openEngine(rt, vfs.NewMem(), 0)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
@@ -234,7 +235,7 @@ func TestTimerIsArmedForTheNextDeadline(t *testing.T) {
 // elections and disk failures; the log shows what was applied.
 func TestEveryRequestGetsOneResponse(t *testing.T) {
 	seen := map[kvpb.Code]int{}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		r := newRig(rt, 3).lead()
 		var calls []*call
 		for range rapid.IntRange(5, 60).Draw(rt, "steps") {

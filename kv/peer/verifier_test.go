@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -28,7 +29,7 @@ func wireRun(r datadir.Runs) *kvpb.Run {
 // copy. A disk that was restored after the peer heard of a later run always is, as long as runs are
 // remembered. A disk starts, grows and is copied at random.
 func TestOnlyCopiesAreRefused(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		ids := uint64(0)
 		draw := func() uint64 { ids++; return ids }
 		disk, durable := datadir.Runs{}, uint64(1)

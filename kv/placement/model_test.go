@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // chaos injects random faults and commands.
@@ -245,7 +247,7 @@ func (c *chaos) change() {
 // the fewest copies.
 func TestPlacementSurvivesWhatHappensToClusters(t *testing.T) {
 	seen := map[string]int{}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		nodes := rapid.IntRange(1, 5).Draw(rt, "nodes")
 		var ids []uint64
 		for i := range nodes {

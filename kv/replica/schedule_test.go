@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -173,7 +174,7 @@ func newest(log []raft.Entry, key string) uint64 {
 // outcomes must occur.
 func TestResponsesAreTrueUnderAnySchedule(t *testing.T) {
 	seen := map[string]int{}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		cache := rapid.SampledFrom([]int{1, 1 << 20}).Draw(rt, "cache")
 		g := newGroup(rt, 3, func(c *Config) { c.Raft.MaxCacheBytes, c.MaxApplyBytes = cache, 200 })
 		s := &schedule{group: g, rt: rt, origin: map[*write]*testNode{}, running: map[*testNode]*[env.NumLanes]env.Job{}}

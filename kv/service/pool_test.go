@@ -5,12 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // Goal: whatever the other tenants hold, each can have its reserved part and all that is left to
 // borrow, and together they stay within the pool.
 func TestPoolReservesAPartForEachTenant(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		const size = 1200
 		accounts := make([]Account, rapid.IntRange(1, 4).Draw(t, "tenants"))
 		pool := &Pool{Size: size, Tenants: len(accounts)}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -108,7 +109,7 @@ func stateNumber(t require.TestingT, r env.Reader) int {
 // Method: random batches, reads, flushes, snapshots, reopenings and crashes against a map.
 func TestEnginesBehaveLikeTheModel(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, _ *vfs.MemFS) {
-		rapid.Check(t, func(t *rapid.T) {
+		property.Check(t, func(t *rapid.T) {
 			r := &modelRun{mk: mk, fs: vfs.NewCrashableMem(), model: newModel()}
 			r.e = mustOpen(t, mk, r.fs)
 			t.Repeat(map[string]func(*rapid.T){

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
@@ -64,7 +65,7 @@ func drawAck(t *rapid.T) Ack {
 
 // Goal: messages survive the codec (XFER-10). Method: random chunks and acks.
 func TestMessagesSurviveTheWire(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c, a := drawChunk(t), drawAck(t)
 		bc := AppendChunk([]byte("head"), &c)[4:]
 		require.False(t, IsAck(bc))
@@ -81,7 +82,7 @@ func TestMessagesSurviveTheWire(t *testing.T) {
 
 // Goal: damaged messages are rejected. Method: flip a bit, cut bytes off, or append one.
 func TestDamagedMessagesAreRejected(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c, a := drawChunk(t), drawAck(t)
 		for i, b := range [][]byte{AppendChunk(nil, &c), AppendAck(nil, &a)} {
 			switch rapid.IntRange(0, 2).Draw(t, "damage") {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -25,7 +26,7 @@ func testLimits() Limits {
 // memory of XFER-7; the leader's snapshot arrives once the faults end (XFER-6). Method: random
 // faults in a simulated network with several leaders; a model checks each step.
 func TestOnlyCompleteAndNewerSnapshotsAreInstalled(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limits := testLimits()
 		limits.Window = rapid.IntRange(1, 6).Draw(t, "window")
 		limits.ChunkBytes = rapid.IntRange(16, 128).Draw(t, "chunk bytes")

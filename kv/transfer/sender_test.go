@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -237,7 +238,7 @@ func TestABusyReceiverKeepsTheSenderWaitingForAWhile(t *testing.T) {
 // Goal: no ack makes a sender panic, exceed its window, or run forever (XFER-6, XFER-7). Method:
 // random acks, reads and times.
 func TestAConfusedReceiverDoesNoHarm(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := NewSender(0, testTask(), testLimits())
 		now := env.Instant(0)
 		for step := 0; s.State() == Running; step++ {

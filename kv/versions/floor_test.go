@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 var today = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -14,7 +16,7 @@ var today = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 // VERS-2: each cluster starts from the data of any earlier one, as of any time, and then commits up
 // to 100,000 entries a second.
 func TestEachClusterStartsAboveAllEarlierOnes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		now, backups, highest := today, []uint64{0, 1000}, uint64(5000)
 		for range 50 {
 			floor := Floor(rapid.SampledFrom(backups).Draw(t, "backup"), now)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -115,7 +116,7 @@ func (c *crashed) prune(t require.TestingT) {
 func TestCrashesLoseNothingAcknowledged(t *testing.T) {
 	race.SkipSequential(t)
 	var all reached
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := newCrashed(rapid.Uint64().Draw(t, "seed"))
 		c.options.SegmentBytes = 1024
 		c.open(t)

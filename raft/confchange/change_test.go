@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/raft/quorum"
 )
 
@@ -176,7 +177,7 @@ func requireOverlap(t *rapid.T, a, b Config) {
 // Claim CONF-4, CONF-5 (MEMB-07): all changes lead to valid configurations with new ids, and
 // quorums of adjacent ones overlap. Method: random changes; enumerated quorums.
 func TestAnySequenceOfChangesKeepsTheInvariants(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := Initial(rapid.SliceOfNDistinct(rapid.Uint64Range(1, 7), 1, 5, rapid.ID[uint64]).Draw(t, "voters"))
 		ever := map[uint64]bool{}
 		for _, m := range c.Members {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 var limits = Limits{MaxAppends: 3, MaxBytes: 100}
@@ -135,7 +137,7 @@ func (m *machine) Check(t *rapid.T) {
 // acknowledged index, for any order of responses. Method: a random state machine against a list of
 // appends.
 func TestProgressStateMachine(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		next := rapid.Uint64Range(1, 20).Draw(t, "next")
 		m := &machine{p: New(next, limits), last: next + 5}
 		t.Repeat(rapid.StateMachineActions(m))

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 func drawSet(t *rapid.T, name string) []uint64 {
@@ -26,7 +28,7 @@ func count(set []uint64, has func(uint64) bool) int {
 
 // Claim QUORUM-1 (MEMB-07, READ-06): each half needs a majority. Method: against the definition.
 func TestJointCommittedIndexNeedsBothMajorities(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		in, out := drawSet(t, "incoming"), drawSet(t, "outgoing")
 		reached := map[uint64]uint64{}
 		for id := uint64(1); id <= 12; id++ {
@@ -45,7 +47,7 @@ func TestJointCommittedIndexNeedsBothMajorities(t *testing.T) {
 
 // Claim QUORUM-2 (MEMB-07): a joint election needs both halves. Method: against the definition.
 func TestJointVoteNeedsBothMajorities(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		in, out := drawSet(t, "incoming"), drawSet(t, "outgoing")
 		answers := map[uint64]Vote{}
 		for id := uint64(1); id <= 12; id++ {
@@ -66,7 +68,7 @@ func TestJointVoteNeedsBothMajorities(t *testing.T) {
 // Claim QUORUM-3: joint quorums overlap with those of each half. Method: a set and its complement
 // never both win.
 func TestJointQuorumsMeetThoseOfTheirHalves(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		in, out := drawSet(t, "incoming"), drawSet(t, "outgoing")
 		side := map[uint64]bool{}
 		for id := uint64(1); id <= 12; id++ {

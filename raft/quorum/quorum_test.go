@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 func drawVoters(t *rapid.T) Config {
@@ -15,7 +17,7 @@ func drawVoters(t *rapid.T) Config {
 // Claim QUORUM-1: CommittedIndex is the largest value of a majority. Method: against the
 // definition.
 func TestCommittedIndexIsLargestReachedByMajority(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := drawVoters(t)
 		reached := map[uint64]uint64{}
 		for _, id := range c.Voters() {
@@ -39,7 +41,7 @@ func TestCommittedIndexIsLargestReachedByMajority(t *testing.T) {
 
 // Claim QUORUM-2: Won iff a majority granted, Lost iff none can. Method: against the definition.
 func TestVoteResultFollowsMajority(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := drawVoters(t)
 		answers, granted, refused := map[uint64]Vote{}, 0, 0
 		for _, id := range c.Voters() {
@@ -64,7 +66,7 @@ func TestVoteResultFollowsMajority(t *testing.T) {
 
 // Claim QUORUM-3: quorums overlap. Method: a set and its complement never both win.
 func TestNoTwoDisjointQuorums(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := drawVoters(t)
 		side := map[uint64]bool{}
 		for _, id := range c.Voters() {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/spec/interp"
 )
 
@@ -23,7 +24,7 @@ const graph = `
 func TestQuantifiersSeeTheTrueEntries(t *testing.T) {
 	p := compile(t, graph)
 	edge := p.Variable("edge")
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var visited []interp.Value
 		background := interp.Background{Functions: map[string]interp.Function{
 			"visit": func(a, _, _ interp.Value) interp.Value { visited = append(visited, a); return 1 },

@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // Goal: a table is a map, on both sides of the bounds of its slice (INTERP-3).
 func TestATableIsAMap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var got table
 		want := map[key]Value{}
 		first, other := rapid.SampledFrom([]Value{-1, 0, 1, 7, maxDense - 1, maxDense}), rapid.SampledFrom([]Value{0, 0, 0, 1})

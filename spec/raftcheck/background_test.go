@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/spec"
 	"github.com/holdfastdb/holdfast/spec/interp"
 )
@@ -66,7 +67,7 @@ func drawUniverse(t *rapid.T, maxLogs int) *universe {
 func TestTheBackgroundSatisfiesTheAxioms(t *testing.T) {
 	s := spec.Raft()
 	require.NotEmpty(t, s.Axioms)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		u := drawUniverse(t, 12)
 		for _, axiom := range s.Axioms {
 			holds, err := interp.Holds(s, axiom.Name, background(u.sets, u.logs), u.domains)
@@ -107,7 +108,7 @@ func TestTheAxiomsRejectAWrongBackground(t *testing.T) {
 // Goal: the tree of logs behaves as lists do. Method: compare it with slices, on logs that are long
 // enough to have jumps.
 func TestLogsAreLists(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		u := drawUniverse(t, 100)
 		founding := u.logs.length(emptyLog)
 		anyLog := rapid.SampledFrom(u.domains["Log"])

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -80,7 +81,7 @@ func TestFaultsLeadToMoreStates(t *testing.T) {
 // Goal: maps only grow, can be merged in any order and twice, and survive encoding (COVER-3).
 // Method: random sets in two maps.
 func TestMapsAddUp(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		sets := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 20), 1, 5).Draw(t, "sets")
 		var whole coverage.Map
 		parts := make([]coverage.Map, len(sets))

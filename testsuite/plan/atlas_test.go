@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // worlds are all sets of voters that may be in effect, as bit sets.
@@ -57,7 +59,7 @@ func (w worlds) requireSafe(t *rapid.T, lost map[int]bool) {
 // Goal: whatever the atlas permits, and whichever of the pending changes take effect, most voters
 // keep their copy (PLAN-5). Method: rapid, against a model with all possible sets of voters.
 func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		p := &Plan{Nodes: rapid.IntRange(1, 5).Draw(rt, "nodes"), Spares: 1}
 		if p.Nodes >= 3 && rapid.Bool().Draw(rt, "dead") {
 			p.StayDead = []int{1}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
@@ -15,7 +16,7 @@ import (
 // is fair (EXPLORE-2). Method: seeds of both kinds of clusters, and generations of mutations.
 func TestEveryStrategyMakesSoundPlans(t *testing.T) {
 	testsize.Require(t, testsize.Full)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64Range(0, 1<<50).Draw(t, "seed")
 		sharded := rapid.Bool().Draw(t, "sharded")
 		draws := []func() *Plan{

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 func hash(n int) string { return fmt.Sprintf("%032d", n) }
@@ -79,7 +81,7 @@ func TestBadChangesAreRefused(t *testing.T) {
 
 // USER-1, USER-3, USER-4 after random changes.
 func TestChangesAreIdempotentAndLeaveTheOldList(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		l := &List{Key: hash(9)}
 		for range 30 {
 			c := &Change{

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -157,7 +158,7 @@ func (w *world) verify() {
 // Each operation completes exactly once with its true outcome. Random schedules have loss, delay,
 // reordering, repetition, crashes, changes of leaders and expired sessions.
 func TestOutcomesAreTruthful(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
 		for range rapid.IntRange(1, 150).Draw(t, "steps") {
 			w.step()
@@ -169,7 +170,7 @@ func TestOutcomesAreTruthful(t *testing.T) {
 
 // Close completes everything at once and truthfully.
 func TestCloseCompletesEverythingTruthfully(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
 		for range rapid.IntRange(1, 80).Draw(t, "steps") {
 			w.step()
@@ -187,7 +188,7 @@ func TestCloseCompletesEverythingTruthfully(t *testing.T) {
 
 // CORE-9: two runs of one schedule send the same requests, byte for byte.
 func TestSameCallsSameOutputs(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
 		twin := New(w.c.cfg, 0)
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -156,7 +157,7 @@ func reseal(c []byte) []byte { return sealed(c[:len(c)-4]) }
 
 // A cursor encodes its position, and decoding never panics.
 func TestCursorsAreReadBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		p := position{partitions: rapid.Uint64Range(0, 70000).Draw(t, "partitions"), seed: rapid.Uint64().Draw(t, "seed")}
 		if p.partitions > 0 {
 			p.partition = rapid.Uint64Range(1, p.partitions).Draw(t, "partition")

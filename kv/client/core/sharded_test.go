@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -256,7 +257,7 @@ func (w *shardWorld) verifyWalk(s *walk) {
 // reordering, repetition, broken links, changes of leaders, moves, old tables, expired sessions and
 // scans.
 func TestShardedOutcomesAreTruthful(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newShardWorld(t, false)
 		for range rapid.IntRange(1, 150).Draw(t, "steps") {
 			w.step()
@@ -269,7 +270,7 @@ func TestShardedOutcomesAreTruthful(t *testing.T) {
 // CORE-25 and CORE-26: transactions over several partitions are applied once or not at all, and a
 // batch of Gets never shows half of one.
 func TestBatchesOverPartitionsAreAtomic(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newShardWorld(t, false)
 		w.twins = true
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
@@ -283,7 +284,7 @@ func TestBatchesOverPartitionsAreAtomic(t *testing.T) {
 // A client whose cluster is wiped and bootstrapped again soon reports that, truthfully, and leaves
 // no trace in the new cluster.
 func TestWipedClusterIsNoticed(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newShardWorld(t, false)
 		for range rapid.IntRange(1, 100).Draw(t, "steps") {
 			w.step()
@@ -318,7 +319,7 @@ func TestWipedClusterIsNoticed(t *testing.T) {
 
 // Close completes everything at once and truthfully.
 func TestShardedCloseCompletesEverythingTruthfully(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newShardWorld(t, true)
 		for range rapid.IntRange(1, 150).Draw(t, "steps") {
 			w.step()

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/transfer"
@@ -29,7 +30,7 @@ func TestEnvelopeRoundTrip(t *testing.T) {
 	require.Equal(t, AppendRaft(nil, &m), AppendRaft(nil, &peeked))
 	_, err := Decode(AppendRaft(nil, &m))
 	require.Error(t, err, "Raft messages have their own decoder")
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := StateHash{
 			raft.GroupID(rapid.Uint64().Draw(t, "group")), raft.ReplicaID(rapid.Uint64().Draw(t, "from")),
 			rapid.Uint64().Draw(t, "index"), rapid.Uint64().Draw(t, "hash"),

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -24,7 +25,7 @@ type known struct {
 // Method: random calls of several views over memories from nothing to more than the rows need,
 // against a map for each.
 func TestEveryHitIsTheNewestRow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := New(make([]byte, rapid.SampledFrom([]int{0, 100, 700, 4 << 10, 3 * leastShard}).Draw(t, "memory")))
 		views, models := make([]env.RowView, 3), make([]map[string]known, 3)
 		begin := func(i int) { views[i], models[i] = c.View(), map[string]known{} }

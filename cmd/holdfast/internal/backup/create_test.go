@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -155,7 +156,7 @@ func (b *bench) read(file string) map[string]string {
 // random backups, compared with a model.
 func TestEachBackupHasTheStateOfItsMoment(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "backup")
 		require.NoError(t, err)
 		defer os.RemoveAll(dir)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server/servertest"
@@ -28,7 +29,7 @@ func small() Options {
 
 // The timetable has rate × duration operations, evenly spaced, and rounding errors do not add up.
 func TestTimetableIsEvenAndComplete(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(1, 2e5).Draw(t, "rate")
 		duration := time.Duration(rapid.Int64Range(1, int64(2*time.Second)).Draw(t, "duration"))
 		table := newTimetable(rate, duration)

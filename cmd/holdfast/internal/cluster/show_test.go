@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -124,7 +125,7 @@ func TestRingShowsSharesAgainstFairOnes(t *testing.T) {
 // Fair shares add up to the total, and none exceeds its limit. Those below the limit are
 // proportional to the weights.
 func TestFairSharesAddUpAndAreInProportion(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var weights []float64
 		for _, w := range rapid.SliceOfN(rapid.IntRange(1, 1000), 1, 12).Draw(t, "weights") {
 			weights = append(weights, float64(w))

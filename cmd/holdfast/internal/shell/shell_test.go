@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
@@ -58,7 +59,7 @@ func TestWordsSplitsLines(t *testing.T) {
 
 // SHELL-3: every byte string can be written.
 func TestEveryByteStringCanBeWritten(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var line strings.Builder
 		var want []string
 		for _, word := range rapid.SliceOf(rapid.SliceOf(rapid.Byte())).Draw(t, "words") {

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/property"
 )
 
 // Durations and counts are short, and precise enough to compare.
@@ -59,7 +60,7 @@ func TestOnlyWhatBreaksTheLineIsQuoted(t *testing.T) {
 		require.Equal(t, want, style.Line([]byte(text)))
 	}
 	require.Equal(t, "two\nlines", style.Bytes([]byte("two\nlines")))
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.String(), rapid.StringOfN(rapid.SampledFrom([]rune("\"\\nx\n\u200d\u202e")), 0, 8, -1),
 			rapid.Map(rapid.SliceOf(rapid.Byte()), func(b []byte) string { return string(b) })).Draw(t, "text")
 		shown := style.Line([]byte(text))
