@@ -179,6 +179,19 @@ func TestPrefillStoresWhatIsRead(t *testing.T) {
 	require.Zero(t, report.NotFound)
 }
 
+// BENCH-2: a run measures something even if it is over before its clients have started.
+func TestTheShortestRunSendsAnOperation(t *testing.T) {
+	cl := testnode.Start(t).Client
+	for _, rate := range []float64{0, 1e9} {
+		o := small()
+		o.Duration = time.Nanosecond
+		o.Rate = rate
+		report, _, err := (&Run{Options: o, Clients: []*client.Client{cl}}).Do(t.Context())
+		require.NoError(t, err)
+		require.Positive(t, report.OK, "rate %v", rate)
+	}
+}
+
 // Invalid options are rejected by name.
 func TestOptionsAreChecked(t *testing.T) {
 	for name, spoil := range map[string]func(*Options){
@@ -204,7 +217,7 @@ func TestMissedOperationsAreCountedAtOnce(t *testing.T) {
 	begin := time.Now().Add(-time.Hour)
 	r := &Run{table: newTimetable(1e15, time.Second), begin: begin, end: begin.Add(time.Second)}
 	for range 2 {
-		_, more := r.due(t.Context())
+		_, more := r.due(t.Context(), false)
 		require.False(t, more)
 		require.EqualValues(t, int64(1e15), r.missed.Load())
 	}

@@ -11,6 +11,7 @@
 //	BENCH-1  Latencies cover the operations that succeeded; all others are counted by their
 //	         outcome.
 //	BENCH-2  At a fixed rate, operations that could not begin before the end are reported as missed.
+//	         Only the first operation of a client may begin later.
 //	BENCH-3  A recorded run writes unique values to keys that nobody else uses, and its history has
 //	         every operation that was sent.
 package bench

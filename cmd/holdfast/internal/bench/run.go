@@ -117,8 +117,8 @@ func (r *Run) prefill(ctx context.Context) error {
 // client sends operations, one after the other, until the end.
 func (r *Run) client(ctx context.Context, client int) {
 	w := newWorkload(&r.Options, client, r.prefix, r.filler)
-	for ctx.Err() == nil {
-		due, more := r.due(ctx)
+	for first := true; ctx.Err() == nil; first = false {
+		due, more := r.due(ctx, first)
 		if !more {
 			return
 		}
@@ -127,17 +127,19 @@ func (r *Run) client(ctx context.Context, client int) {
 }
 
 // due waits until the next operation may begin and returns the time from which its latency counts;
-// false at the end.
-func (r *Run) due(ctx context.Context) (time.Time, bool) {
+// false at the end. The first operation of a client may begin after the end, because a short run on
+// a busy machine would otherwise send nothing, and blame the cluster.
+func (r *Run) due(ctx context.Context, first bool) (time.Time, bool) {
+	now := time.Now()
+	over := !first && !now.Before(r.end)
 	if r.table == nil {
-		now := time.Now()
-		return now, now.Before(r.end)
+		return now, !over
 	}
 	after, more := r.table.next()
 	if !more {
 		return time.Time{}, false
 	}
-	if time.Now().After(r.end) {
+	if over {
 		r.missed.Add(1 + r.table.drop())
 		return time.Time{}, false
 	}
