@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -207,20 +208,22 @@ func TestCancellationReportsTheTrueOutcome(t *testing.T) {
 
 // Without a server an operation ends at its deadline as not applied, and says what to check.
 func TestUnreachableClusterIsUnavailableNotUnknown(t *testing.T) {
-	c, err := Dial(t.Context(), Config{
-		Endpoints: []string{"127.0.0.1:1"}, RequestTimeout: 50 * time.Millisecond,
-		Dialer: func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route") },
+	synctest.Test(t, func(t *testing.T) {
+		c, err := Dial(t.Context(), Config{
+			Endpoints: []string{"127.0.0.1:1"}, RequestTimeout: 50 * time.Millisecond,
+			Dialer: func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route") },
+		})
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = c.Put(t.Context(), []byte("k"), []byte("v"))
+		require.ErrorIs(t, err, ErrUnavailable)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "no endpoint is connected")
+		var e *Error
+		require.ErrorAs(t, err, &e)
+		require.Equal(t, Failed, e.Outcome)
+		require.Contains(t, e.Hint, "check that the nodes are up")
 	})
-	require.NoError(t, err)
-	defer c.Close()
-	_, err = c.Put(t.Context(), []byte("k"), []byte("v"))
-	require.ErrorIs(t, err, ErrUnavailable)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "no endpoint is connected")
-	var e *Error
-	require.ErrorAs(t, err, &e)
-	require.Equal(t, Failed, e.Outcome)
-	require.Contains(t, e.Hint, "check that the nodes are up")
 }
 
 // CLNT-4: Close completes all operations with their true outcome, and later calls fail.

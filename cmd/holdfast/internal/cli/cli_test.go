@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,7 +41,8 @@ type program struct {
 }
 
 // fault returns the interceptor for one command. It may change the command's environment, and call
-// interrupt to act like Ctrl-C.
+// interrupt to act like Ctrl-C. If it returns nil, the command runs in virtual time instead, with a
+// node that never answers.
 type fault func(env map[string]string, interrupt func()) testnode.Interceptor
 
 func intercepting(i testnode.Interceptor) fault {
@@ -50,7 +52,7 @@ func intercepting(i testnode.Interceptor) fault {
 // unreachable makes every request time out without an effect.
 func unreachable(env map[string]string, _ func()) testnode.Interceptor {
 	env["HOLDFAST_TIMEOUT"] = "20ms"
-	return testnode.Unreachable
+	return nil
 }
 
 // lostWrites makes the outcome of a write unknown.
@@ -78,9 +80,21 @@ func (p *program) run(args ...string) (code int, out, talk string) {
 	ctx, interrupt := context.WithCancel(p.t.Context())
 	defer interrupt()
 	env := maps.Clone(p.env)
-	if p.fault != nil {
-		env["HOLDFAST_ENDPOINTS"] = p.Proxy(p.fault(env, interrupt))
+	if p.fault == nil {
+		return p.execute(ctx, env, args)
 	}
+	if intercept := p.fault(env, interrupt); intercept != nil {
+		env["HOLDFAST_ENDPOINTS"] = p.Proxy(intercept)
+		return p.execute(ctx, env, args)
+	}
+	testnode.InVirtualTime(p.t, func(t *testing.T, listen func() net.Listener) {
+		env["HOLDFAST_ENDPOINTS"] = testnode.Silent(t, listen())
+		code, out, talk = p.execute(t.Context(), env, args)
+	})
+	return code, out, talk
+}
+
+func (p *program) execute(ctx context.Context, env map[string]string, args []string) (code int, out, talk string) {
 	var stdout, stderr bytes.Buffer
 	app := newApp(p.input, &stdout, &stderr, env)
 	if p.lost != nil {
@@ -388,7 +402,7 @@ func TestShellBenchAndCheckWorkFromTheCommandLine(t *testing.T) {
 	require.Equal(t, int64(100), report.OK+report.Missed)
 	code, out, talk := p.run("check", "history", file)
 	require.Zero(t, code, "%s%s", out, talk)
-	require.Contains(t, out, fmt.Sprintf("pass: %d operations on ", report.OK))
+	require.Regexp(t, fmt.Sprintf("pass: %d operations? on ", report.OK), out)
 }
 
 // CLI-5: a command whose output is lost fails and says so. If its reader has ended, it ends without

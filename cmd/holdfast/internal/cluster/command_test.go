@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -116,8 +118,10 @@ func TestInvalidRequestsAreDenied(t *testing.T) {
 }
 
 // CLUS-2: after --wait or an interruption the exit code is 5, and the message says what to do.
-func TestTimeIsUp(t *testing.T) {
-	c := newFakeCluster(t, 1)
+func TestTimeIsUp(t *testing.T) { testnode.InVirtualTime(t, testTimeIsUp) }
+
+func testTimeIsUp(t *testing.T, listen func() net.Listener) {
+	c := newFakeClusterOn(t, 1, listen)
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "waiting until node 4 has caught up"}
 	}

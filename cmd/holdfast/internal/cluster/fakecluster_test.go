@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -25,6 +26,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type fakeCluster struct {
 	t    *testing.T
 	stop context.Context
+	// listen returns the listener of a new node.
+	listen func() net.Listener
 
 	mu     sync.Mutex
 	nodes  map[uint64]*fakeNode
@@ -58,9 +61,13 @@ type fakeNode struct {
 
 // newFakeCluster starts nodes 1 to n. Node 1 leads in term 3.
 func newFakeCluster(t *testing.T, n uint64) *fakeCluster {
+	return newFakeClusterOn(t, n, func() net.Listener { return testport.Listen(t) })
+}
+
+func newFakeClusterOn(t *testing.T, n uint64, listen func() net.Listener) *fakeCluster {
 	stop, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	c := &fakeCluster{t: t, stop: stop, nodes: map[uint64]*fakeNode{}, leader: 1, term: 3}
+	c := &fakeCluster{t: t, stop: stop, listen: listen, nodes: map[uint64]*fakeNode{}, leader: 1, term: 3}
 	for id := uint64(1); id <= n; id++ {
 		c.start(id)
 	}
@@ -68,7 +75,7 @@ func newFakeCluster(t *testing.T, n uint64) *fakeCluster {
 }
 
 func (c *fakeCluster) start(id uint64) *fakeNode {
-	l := testport.Listen(c.t)
+	l := c.listen()
 	n := &fakeNode{c: c, id: id, address: l.Addr().String()}
 	c.nodes[id] = n
 	grpctest.Serve(c.t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, n) }, grpcio.ServerOptions()...)
@@ -193,9 +200,17 @@ func (c *fakeCluster) fail(want int, says string, endpoints []string, args ...st
 	return out, talk
 }
 
-// quick is an operator with short pauses.
+// quick is an operator with short pauses, whose calls do not time out.
 func quick(endpoints ...string) *operator {
 	o := newOperator(endpoints)
-	o.callTimeout, o.pause = 200*time.Millisecond, time.Millisecond
+	o.callTimeout = time.Hour
+	o.pause = time.Millisecond
+	return o
+}
+
+// impatient is like quick, but soon gives up a call and tries again.
+func impatient(endpoints ...string) *operator {
+	o := quick(endpoints...)
+	o.callTimeout = 200 * time.Millisecond
 	return o
 }

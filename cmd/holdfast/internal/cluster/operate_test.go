@@ -30,7 +30,7 @@ func TestSilentEndpointsDoNotBlock(t *testing.T) {
 	for name, address := range map[string]string{
 		"never answers": c.nodes[2].address, "never accepts": testport.Listen(t).Addr().String(), "refuses": testport.Address(t),
 	} {
-		a, err := quick(address, c.nodes[1].address).run(testContext(t), "x", removal)
+		a, err := impatient(address, c.nodes[1].address).run(testContext(t), "x", removal)
 		require.NoError(t, err, name)
 		require.True(t, a.done, name)
 	}
@@ -81,7 +81,7 @@ func TestFailureReportsWhatIsKnown(t *testing.T) {
 			ctx, cancel = context.WithCancel(t.Context())
 			defer time.AfterFunc(patience/3, cancel).Stop()
 		}
-		o := quick(endpoint)
+		o := impatient(endpoint)
 		o.progress = func(reply) { // the end comes between two calls
 			answered = true
 			if canceled {

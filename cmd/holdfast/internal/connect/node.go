@@ -14,6 +14,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
+// Dialer opens the connections of all commands. Only tests in virtual time set it; nil means TCP.
+var Dialer dial.Func
+
 type secureKey struct{}
 
 // WithTLS returns a context that makes Node authenticate with the certificate in dir, or with a
@@ -38,7 +41,7 @@ func WithTLS(ctx context.Context, dir, tokenFile string, optional bool) (context
 // Node returns a gRPC connection to one node, with the certificate or token of the context.
 func Node(ctx context.Context, address string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	s, _ := ctx.Value(secureKey{}).(*dial.Secure)
-	return dial.Node(address, s.Open(nil, 0, dial.DeadAfter), append(more, s.TokenOptions()...)...)
+	return dial.Node(address, s.Open(Dialer, 0, dial.DeadAfter), append(more, s.TokenOptions()...)...)
 }
 
 // ClusterOf returns the name of the cluster that the context's certificate or token belongs to, or

@@ -78,7 +78,7 @@ func (o *Options) Check() error {
 // Dial returns a client of the cluster. It does not wait for a connection.
 func (o *Options) Dial() (*client.Client, error) {
 	c, err := client.Dial(context.Background(), client.Config{
-		Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile,
+		Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile, Dialer: Dialer,
 	})
 	if err != nil {
 		return nil, outcome.Explain(&outcome.Error{Kind: outcome.Denied, Err: err}, "connect to "+strings.Join(o.Endpoints, ", "))
