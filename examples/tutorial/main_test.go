@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
@@ -113,6 +114,7 @@ func deadline(t *testing.T) time.Time {
 // startCluster starts three server processes, and waits until each has all partitions.
 func startCluster(ctx context.Context, t *testing.T) *live.Cluster {
 	t.Helper()
+	testos.RequireServers(t)
 	binary, err := live.Build(ctx, t.TempDir())
 	require.NoError(t, err)
 	cluster, err := live.NewCluster(live.ClusterConfig{Binary: binary, Dir: t.TempDir(), Name: "tutorial", Nodes: 3, Partitions: 16})

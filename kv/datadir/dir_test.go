@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -93,6 +94,7 @@ var losses = map[string]func(t *testing.T, walPath string){
 // DDIR-8, DDIR-9: each directory that must not be used is rejected with its own reason and a next
 // step, and is left as it was.
 func TestDirRefusals(t *testing.T) {
+	testos.RequireServers(t)
 	write := func(name, content string) func(*testing.T, string) {
 		return func(t *testing.T, path string) {
 			require.NoError(t, os.MkdirAll(path, 0o700))
@@ -242,6 +244,7 @@ func TestOldIdentityIsBroughtUpToDate(t *testing.T) {
 
 // DDIR-8: one process at a time, also by another name of the directory; free again after Close.
 func TestDirIsLocked(t *testing.T) {
+	testos.RequireServers(t)
 	path := filepath.Join(t.TempDir(), "data")
 	makeReady(t, path)
 	link := filepath.Join(t.TempDir(), "link")

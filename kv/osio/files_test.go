@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testos"
 )
 
 // interrupted is a file whose calls are interrupted a few times before they end with err.
@@ -56,6 +58,7 @@ func TestInterruptedSyncsAreRepeated(t *testing.T) {
 
 // Goal: every file of the real file system is one of these. Method: open one in each way.
 func TestFilesOfTheRealFileSystemAreSteady(t *testing.T) {
+	testos.RequireUnix(t, "syncs of files that are open only for reading")
 	files, path := realFS{vfs.Default}, filepath.Join(t.TempDir(), "a")
 	for name, open := range map[string]func() (vfs.File, error){
 		"create":     func() (vfs.File, error) { return files.Create(path, "test") },
@@ -94,6 +97,7 @@ func lockElsewhere(t *testing.T, path string) (outcome string, unlock func()) {
 // Goal: who may not write the lock file locks it with other readers, and never beside a node.
 // Method: readers before, beside and after another process that locks the file as nodes do.
 func TestReadersAndNodesExcludeEachOther(t *testing.T) {
+	testos.RequireServers(t)
 	path := filepath.Join(t.TempDir(), "LOCK")
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	outcome, unlock := lockElsewhere(t, path)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -41,6 +42,7 @@ func startRecording(t *testing.T, addr map[env.NodeID]string, dial dial.Func) *r
 // transport reports that peer. A refusal by an address at which the peer never responded is not
 // reported.
 func TestEndOfAPeerIsReported(t *testing.T) {
+	testos.RequireUnix(t, "the error ECONNREFUSED")
 	addr := addresses(t, 3) // nobody listens as node 3
 	b := startNode(t, Config{Self: 2}, addr[2])
 	a := startRecording(t, addr, nil)

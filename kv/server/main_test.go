@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -96,6 +97,7 @@ type cluster struct {
 }
 
 func newCluster(t testing.TB, n int) *cluster {
+	testos.RequireServers(t)
 	c := &cluster{
 		t: t, env: environmentOf(t), dir: t.TempDir(), members: map[env.NodeID]string{}, reserved: map[string]net.Listener{},
 		servers: map[env.NodeID]*Server{}, clients: map[env.NodeID]kvpb.KVClient{},

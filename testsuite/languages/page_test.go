@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
@@ -133,6 +134,7 @@ watched: demo/report done
 // Goal: every command on the page works as it is written. The examples also work in a secure
 // cluster, with a token whose grants cover only their keys.
 func TestTheCommandsOfThePageWork(t *testing.T) {
+	testos.RequireServers(t)
 	testsize.Require(t, testsize.Full)
 	python := findPython(t)
 	if !installed("bash") || python == "" && !installed("npm") && !installed("grpcurl") {

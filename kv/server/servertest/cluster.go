@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -37,6 +38,9 @@ type Cluster struct {
 // and New is set for the first start of each.
 func New(t testport.T, nodes int, configure func(*server.Config)) *Cluster {
 	t.Helper()
+	if test, ok := t.(testos.T); ok { // An example cannot be skipped.
+		testos.RequireServers(test)
+	}
 	dir, err := os.MkdirTemp("", "holdfast-servertest-")
 	check(t, err)
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -339,7 +340,9 @@ func TestMetricsOfABackup(t *testing.T) {
 	}
 	info, err := os.Stat(path)
 	require.NoError(t, err)
-	require.Equal(t, os.FileMode(0o644), info.Mode())
+	if runtime.GOOS != "windows" { // It has no such modes.
+		require.Equal(t, os.FileMode(0o644), info.Mode())
+	}
 	entries, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(t, err)
 	require.Len(t, entries, 1)

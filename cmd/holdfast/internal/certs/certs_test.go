@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -62,7 +63,7 @@ func TestCertificatesOfAClusterHaveOneCA(t *testing.T) {
 		require.Equal(t, authority, trusted)
 	}
 	for name, mode := range files(t, dir) {
-		if strings.HasSuffix(name, ".key") {
+		if strings.HasSuffix(name, ".key") && runtime.GOOS != "windows" { // It has no such modes.
 			require.Zero(t, mode.Perm()&0o077, "%s can be read by others", name)
 		}
 		require.True(t, name == "ca/ca.key" || !strings.HasSuffix(name, "ca.key"), name)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -45,6 +46,7 @@ type nodeDir struct {
 
 // openNode opens or creates the directory of a node, with segments of 4 KiB.
 func openNode(t *testing.T, path string, node env.NodeID) *nodeDir {
+	testos.RequireServers(t)
 	d := &nodeDir{t: t, path: path}
 	var err error
 	d.dir, err = datadir.Open(datadir.Options{

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -37,6 +38,7 @@ func newApp(input string, out, talk io.Writer, env map[string]string) *cli.App {
 
 // startDev runs `holdfast dev` with one node until the test ends, and returns what it said.
 func startDev(t *testing.T, flags ...string) (dir, endpoint, welcome string) {
+	testos.RequireServers(t)
 	dir, endpoint = t.TempDir(), testport.Address(t)
 	_, port, _ := net.SplitHostPort(endpoint)
 	args := append([]string{"dev", "--no-shell", "--nodes=1", "--partitions=2", "--data", dir, "--port", port}, flags...)

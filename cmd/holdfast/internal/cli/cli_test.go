@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -365,6 +366,7 @@ func TestSettingsOfClusterCommands(t *testing.T) {
 
 // Status shows live and dead nodes, as text and as JSON.
 func TestStatusShowsEveryNode(t *testing.T) {
+	testos.RequireUnix(t, "the error ECONNREFUSED")
 	a, b := testnode.Stub(t, &kvpb.NodeStatus{
 		Node: 1, ClusterName: "c", Version: "v", UptimeMs: 61500,
 		Groups: []*kvpb.GroupStatus{{Group: 1, Role: "leader", Term: 2, LeaderNode: 1, Commit: 9, Applied: 8, Durable: 9, Last: 9}},

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
@@ -36,6 +37,7 @@ func (p *program) serverSetting(name, file string, flags ...string) (value, talk
 
 // CFG-6, CFG-8: a value means the same in the file, in the environment and in a flag.
 func TestSettingsAreReadAsTheyAreMeant(t *testing.T) {
+	testos.RequireUnix(t, "paths like /srv/data")
 	home := t.TempDir()
 	for _, c := range []struct{ name, text, want, talk string }{
 		{"id", "010", "10", "octal number 8"},

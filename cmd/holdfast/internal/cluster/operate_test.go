@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -71,6 +72,7 @@ func TestHintsAreFollowed(t *testing.T) {
 // CLUS-2: a request that fails says whether it may have had an effect: not if no node accepted it,
 // otherwise it is unknown.
 func TestFailureReportsWhatIsKnown(t *testing.T) {
+	testos.RequireUnix(t, "the error ECONNREFUSED")
 	testsize.Require(t, testsize.Full)
 	c := newFakeCluster(t, 2)
 	answered := false

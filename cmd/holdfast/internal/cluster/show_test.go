@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/property"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -175,6 +176,7 @@ func TestSizesAndTimesAreForPeople(t *testing.T) {
 // and warn if no driver responds. They exit with 4 if no node responds, and with 6 in an unsharded
 // cluster.
 func TestShowingAsksTheDriver(t *testing.T) {
+	testos.RequireUnix(t, "the error ECONNREFUSED")
 	c := newFakeShards(t, 4)
 	for _, command := range []string{"nodes", "partitions", "balance", "ring", "rebalance"} {
 		for _, endpoints := range [][]string{c.addresses(1), c.addresses(3), append([]string{testport.Address(t)}, c.addresses(2, 3)...)} {

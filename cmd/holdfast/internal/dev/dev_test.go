@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -145,6 +146,7 @@ func (d *dialogue) leave() {
 }
 
 func testOptions(t *testing.T) options {
+	testos.RequireServers(t)
 	return options{nodes: 3, port: freePorts(t, 3), data: t.TempDir(), logLevel: "info", timeout: 30 * time.Second}
 }
 

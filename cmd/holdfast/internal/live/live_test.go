@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -56,6 +57,7 @@ func TestWrongUseIsExplained(t *testing.T) {
 // the simulator can replay the kept plan. The plan takes one second and has a fault that cannot be
 // played.
 func TestRunIsKeptAndItsPlanSimulates(t *testing.T) {
+	testos.RequireServers(t)
 	testsize.Require(t, testsize.Full)
 	ms := time.Millisecond
 	p := &plan.Plan{

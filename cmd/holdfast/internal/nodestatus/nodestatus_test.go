@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -17,6 +18,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestUnreachableNodeIsReportedWithTheCause(t *testing.T) {
+	testos.RequireUnix(t, "the error ECONNREFUSED")
 	require.Equal(t, []Node{{Endpoint: "127.0.0.1:1", Error: "connection refused"}}, Collect(t.Context(), []string{"127.0.0.1:1"}))
 }
 

@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testos"
 )
 
 // Goal: RCMD-4, directories that overlap are rejected under any name, and all others are accepted.
 func TestTheDirectoriesMustNotOverlap(t *testing.T) {
+	testos.RequireUnix(t, "symbolic links for every user")
 	root := t.TempDir()
 	for _, dir := range []string{"data/old/sub", "data/next.partial", "disk/engine", "empty"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, dir), 0o700))

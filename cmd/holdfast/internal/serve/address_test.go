@@ -10,12 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
 // A node that moved to another port of its host announces the new one, unless something listens at
 // the old one, it never ran, or --peers has another host.
 func TestANodeThatMovedToAnotherPort(t *testing.T) {
+	testos.RequireServers(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	known := l.Addr().String()

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -22,6 +23,7 @@ import (
 // Goal: the disk is measured in the data directory, or above it if it does not exist yet, and
 // nothing stays behind.
 func TestMeasuringTheDiskLeavesNothing(t *testing.T) {
+	testos.RequireServers(t)
 	dir := t.TempDir()
 	at, err := existing(filepath.Join(dir, "not", "there"))
 	require.NoError(t, err)
@@ -82,6 +84,7 @@ func TestLimitsOfTheMachine(t *testing.T) {
 // Goal: other nodes are fine if they are members of the cluster, or not started yet. Strangers,
 // and nodes with another id, are mistakes in the settings.
 func TestOtherNodesAreLookedFor(t *testing.T) {
+	testos.RequireServers(t)
 	nobody := testport.Address(t)
 	n := &hostNeeds{ID: 1, Cluster: 7, ClusterName: "mine"}
 	for want, test := range map[string]struct {
@@ -110,6 +113,7 @@ func TestOtherNodesAreLookedFor(t *testing.T) {
 
 // A port is free, or the node itself uses it. Any other user is a problem.
 func TestPortsOfTheNode(t *testing.T) {
+	testos.RequireServers(t)
 	own := testnode.Stub(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}, nil)
 	_, port, err := net.SplitHostPort(own)
 	require.NoError(t, err)
@@ -126,6 +130,7 @@ func TestPortsOfTheNode(t *testing.T) {
 
 // Goal: a node has its own certificate, and one that lasts; without any it is open.
 func TestCertificateOfTheNode(t *testing.T) {
+	testos.RequireUnix(t, "file modes")
 	dir := t.TempDir()
 	make := func(name string, since time.Duration) string {
 		made, _, err := certs.Create(certs.Options{Cluster: "mine", Nodes: []string{"1=10.0.0.1"}, Dir: filepath.Join(dir, name), CADir: filepath.Join(dir, name, "ca")}, time.Now().Add(-since))

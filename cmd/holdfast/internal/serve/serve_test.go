@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -104,6 +105,7 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 // oneNode has the options of a cluster of one node on a free port.
 func oneNode(t *testing.T) options {
 	t.Helper()
+	testos.RequireServers(t)
 	address := testport.Address(t)
 	return options{
 		id: 1, listen: address, peers: []string{"1=" + address}, compact: "0", data: filepath.Join(t.TempDir(), "d"), cluster: "c", fresh: freshAuto,

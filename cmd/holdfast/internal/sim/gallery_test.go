@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testos"
 )
 
 // keep creates the directory of a run of the given age in minutes.
@@ -145,6 +147,7 @@ func TestLiveRunsAreListed(t *testing.T) {
 
 // Goal: neither paths with .. in any spelling nor links lead out of the directory.
 func TestNothingOutsideIsRead(t *testing.T) {
+	testos.RequireUnix(t, "symbolic links for every user")
 	outer := t.TempDir()
 	const secret = "the secret"
 	put(t, filepath.Join(outer, "secret.txt"), secret)
