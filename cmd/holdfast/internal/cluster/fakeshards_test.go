@@ -31,8 +31,10 @@ type fakeShards struct {
 }
 
 // newFakeShards is a fake cluster of n nodes with four partitions of up to three replicas.
-func newFakeShards(t *testing.T, n uint64) *fakeCluster {
-	c := newFakeCluster(t, n)
+func newFakeShards(t *testing.T, n uint64) *fakeCluster { return withShards(newFakeCluster(t, n)) }
+
+func withShards(c *fakeCluster) *fakeCluster {
+	n := uint64(len(c.nodes))
 	s := &fakeShards{version: 5, replicas: 3}
 	c.shards = s
 	for id := uint64(1); id <= n; id++ {

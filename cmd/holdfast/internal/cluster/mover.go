@@ -104,7 +104,12 @@ func (m *Mover) Remove(ctx context.Context, node uint64, force bool) error {
 	if refusal == "" || force {
 		return err
 	}
-	if p, err := m.Ask(ctx); err == nil && p.full(node) {
+	// Only the driver knows whether the replicas have another place.
+	p, err := m.askDriver(ctx, what)
+	if err != nil {
+		return err
+	}
+	if p.full(node) {
 		if left := p.leftOn(node); !left.nothing() {
 			return exit.With(exit.Denied, fmt.Errorf("cannot %s: it holds %s, and %s (nothing was changed)", what, left.holds(), p.tooFew(node)),
 				fmt.Sprintf("add a node first (`holdfast server --join`), or accept fewer replicas: run `holdfast cluster drain %d --force`, then remove it", node))
@@ -127,9 +132,22 @@ func (m *Mover) Remove(ctx context.Context, node uint64, force bool) error {
 	})
 }
 
+// askDriver is like Ask, but waits for a driver, for example during an election.
+func (m *Mover) askDriver(ctx context.Context, what string) (p *Placement, err error) {
+	_, err = m.request(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
+		resp, err := c.Placement(ctx, &kvpb.PlacementRequest{})
+		if !resp.GetDriver() {
+			return reply{code: kvpb.Code_NOT_LEADER, leader: resp.GetLeaderAddress()}, err
+		}
+		p = m.learn(resp)
+		return reply{done: true}, nil
+	})
+	return p, err
+}
+
 // look is the result of one poll.
 type look struct {
-	// pace changes whenever there is progress.
+	// pace changes whenever there is progress. It is empty if the poll tells nothing about that.
 	pace string
 	// news and text are for display; see style.Live.
 	news, text string

@@ -3,12 +3,15 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -167,6 +170,38 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 	require.Contains(t, talk, "nothing left; about 12s left; 1 group without a leader")
 	require.GreaterOrEqual(t, looks, 6)
 	require.False(t, c.shards.holds(4))
+}
+
+// A removal does not begin to drain a node before the driver has said whether there is room.
+func TestRemovalChangesNothingWithoutTheDriversPlacement(t *testing.T) {
+	testnode.InVirtualTime(t, func(t *testing.T, listen func() net.Listener) {
+		c := withShards(newFakeClusterOn(t, 3, listen))
+		c.nodes[1].placement = &kvpb.PlacementResponse{Code: kvpb.Code_OK, Partitions: 4, Replicas: 3}
+		c.fail(exit.NotApplied, "nothing was changed", c.addresses(1), "remove", "3", "--wait", "1s")
+		require.Empty(t, managed(c))
+	})
+}
+
+// CLUS-5: a driver that comes and goes does not keep a drain without progress waiting.
+func TestElectionsAreNoProgress(t *testing.T) {
+	testnode.InVirtualTime(t, func(t *testing.T, listen func() net.Listener) {
+		c := withShards(newFakeClusterOn(t, 4, listen))
+		c.shards.inPlace = true
+		lead := func(id uint64) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.leader = id
+		}
+		c.shards.asked = func() {
+			c.leader = 0
+			time.AfterFunc(10*time.Millisecond, func() { lead(1) })
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, _, talk := c.run(ctx, c.addresses(1), "drain", "4", "--wait", "50ms")
+		require.Contains(t, talk, "progress unknown")
+		require.Contains(t, talk, "no progress for 50ms")
+	})
 }
 
 // With as many nodes as replicas a drain waits and says why, and a removal is rejected. With force
