@@ -45,8 +45,8 @@ type Shape struct {
 	// number that the directory has.
 	Partitions    int
 	AnyPartitions bool
-	// DeadAfter is as in server.Config.
-	DeadAfter time.Duration
+	// DeadAfter and ElectionTimeout are as in server.Config.
+	DeadAfter, ElectionTimeout time.Duration
 	// Secure uses certificates, as does a cluster that has them already.
 	Secure bool
 	// Redis is where node 1 serves Redis clients if it has a certificate, "" for nowhere.
@@ -70,13 +70,15 @@ type Cluster struct {
 	servers   map[env.NodeID]*server.Server
 	// stopped records how each node that is not running was stopped.
 	stopped map[env.NodeID]string
+	// electionTimeout is 0 for the default.
+	electionTimeout time.Duration
 }
 
 // Start starts a cluster whose ports begin at port, with its data below dir.
 func Start(dir string, shape Shape, port int, log *slog.Logger) (*Cluster, error) {
 	c := &Cluster{
 		dir: dir, port: port, deadAfter: shape.DeadAfter, redis: shape.Redis, etcd: shape.Etcd, members: map[env.NodeID]string{}, log: log,
-		servers: map[env.NodeID]*server.Server{}, stopped: map[env.NodeID]string{},
+		servers: map[env.NodeID]*server.Server{}, stopped: map[env.NodeID]string{}, electionTimeout: shape.ElectionTimeout,
 	}
 	var err error
 	if c.mark, err = openMarker(dir, shape); err != nil {
@@ -137,7 +139,7 @@ func (c *Cluster) StartNode(id env.NodeID) error {
 		Node: id, ClusterName: clusterName, Version: build.Version(), Members: c.members,
 		Dial: c.cut.Dialer(id), Dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), Logger: c.log,
 		New: !c.mark.Formed, Join: c.mark.Joining == id, Partitions: c.mark.Partitions, DeadAfter: c.deadAfter,
-		MaxFiles: osio.MaxFiles() / mostNodes, TLSDir: tlsDir, RedisAddress: redis, Etcd: etcd,
+		MaxFiles: osio.MaxFiles() / mostNodes, TLSDir: tlsDir, RedisAddress: redis, Etcd: etcd, ElectionTimeout: c.electionTimeout,
 		Load: func() int { return 1 }, // all nodes share this process, so others could not help a busy one
 	})
 	if err != nil {

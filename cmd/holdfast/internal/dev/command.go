@@ -52,6 +52,8 @@ type options struct {
 	logLevel        string
 	timeout         time.Duration
 	deadAfter       time.Duration
+	// electionTimeout has no flag. Tests raise it.
+	electionTimeout time.Duration
 }
 
 // Command is `dev`.
@@ -145,6 +147,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 		return err
 	}
 	shape := Shape{Nodes: o.nodes, Partitions: o.partitions, AnyPartitions: !o.partitionsGiven, DeadAfter: o.deadAfter, Secure: o.secure}
+	shape.ElectionTimeout = o.electionTimeout
 	if o.redisGiven {
 		shape.Redis = o.redis
 	}

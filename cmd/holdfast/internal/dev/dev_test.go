@@ -147,7 +147,10 @@ func (d *dialogue) leave() {
 
 func testOptions(t *testing.T) options {
 	testos.RequireServers(t)
-	return options{nodes: 3, port: freePorts(t, 3), data: t.TempDir(), logLevel: "info", timeout: 30 * time.Second}
+	return options{
+		nodes: 3, port: freePorts(t, 3), data: t.TempDir(), logLevel: "info", timeout: 30 * time.Second,
+		electionTimeout: time.Second, // A busy machine must not keep deposing the leaders.
+	}
 }
 
 // DEV-1: the cluster survives a killed leader, which catches up when it is restarted. The next run
