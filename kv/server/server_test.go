@@ -33,8 +33,10 @@ func TestClusterSurvivesKillsAndRestarts(t *testing.T) {
 		versions = append(versions, c.put(env.NodeID(i%3+1), fmt.Sprint("key", i), fmt.Sprint("value", i)))
 	}
 	require.IsIncreasing(t, versions)
-	_, err := c.clients[leader].Erase(t.Context(), &kvpb.EraseRequest{Key: []byte("key19")})
-	require.NoError(t, err)
+	c.retry(func(ctx context.Context) error {
+		_, err := c.clients[leader].Erase(ctx, &kvpb.EraseRequest{Key: []byte("key19")})
+		return err
+	})
 
 	c.kill(leader)
 	other := leader%3 + 1
