@@ -56,6 +56,7 @@ var properties = map[string]string{
 	"snapshot":             "A cluster snapshot shows all partitions at one point in time.",
 	"restore":              "A new cluster accepts a backup, and then has its contents.",
 	"read-index":           "A read sees everything that was committed when its client sent it.",
+	"porcupine":            "Porcupine, an independent checker, agrees on which keys are linearizable.",
 }
 
 // Property says what an oracle checks, "" if it is not known.

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Names of counters in the evidence.
@@ -47,9 +48,11 @@ func (r *Run) Check() *Result {
 	header := r.cfg.Header
 	header.Source, header.Clock, header.Seed = cmp.Or(header.Source, "real clients"), cmp.Or(header.Clock, "wall"), r.plan.Seed
 	res := &Result{History: r.recorder.History(header)}
-	res.Linear = checkRegisters(header, res.History.Operations, r.viaRedis)
+	var judged []history.Operation
+	res.Linear, judged = checkRegisters(header, res.History.Operations, r.viaRedis)
 	res.Case = res.Linear.Case()
 	c := &res.Case
+	run.AskPorcupine(c, judged, res.Linear.Findings)
 	if all := res.History.Transactions; len(all) > 0 {
 		res.Transactions = txn.Check(&history.History{Header: header, Transactions: all}, txn.Options{})
 		checked := res.Transactions.Case()

@@ -16,11 +16,11 @@ import (
 // commands on one key into one batch or transaction, whose writes share a version, and clients see
 // only the version of the last one. The reported versions then have the right order, but may leave
 // no room for the other writes. A violation therefore counts only if it remains when there is room
-// for those writes, and for no others.
-func checkRegisters(header history.Header, ops []history.Operation, viaRedis map[history.OpID]bool) *linear.Result {
-	res := linear.Check(&history.History{Header: header, Operations: ops}, linear.Options{})
+// for those writes, and for no others. judged has the operations with the versions that res is about.
+func checkRegisters(header history.Header, ops []history.Operation, viaRedis map[history.OpID]bool) (res *linear.Result, judged []history.Operation) {
+	res = linear.Check(&history.History{Header: header, Operations: ops}, linear.Options{})
 	if len(res.Findings) == 0 {
-		return res
+		return res, ops
 	}
 	spread := slices.Clone(ops)
 	byKey := map[string][]*history.Operation{}
@@ -31,9 +31,9 @@ func checkRegisters(header history.Header, ops []history.Operation, viaRedis map
 		spreadVersions(ofKey, combinedWrites(ofKey, viaRedis))
 	}
 	if again := linear.Check(&history.History{Header: header, Operations: spread}, linear.Options{}); len(again.Findings) == 0 {
-		return again
+		return again, spread
 	}
-	return res // Its messages have the true versions.
+	return res, ops // Its messages have the true versions.
 }
 
 // combinedWrites returns those operations on a key that a node may have combined with another

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/testsuite/crosscheck"
 )
 
 // A put has the version 126. A node then combines an erase and a put of a Redis client, and another
@@ -27,32 +28,39 @@ func TestCombinedWritesMayShareAVersion(t *testing.T) {
 	correct := operations("new", 127)
 	require.NotEmpty(t, linear.Check(&history.History{Operations: correct}, linear.Options{}).Findings)
 	viaRedis := map[history.OpID]bool{2: true, 3: true}
-	res := checkRegisters(history.Header{}, correct, viaRedis)
+	res, judged := checkRegisters(history.Header{}, correct, viaRedis)
 	require.Empty(t, res.Findings)
 	require.Empty(t, res.Undecided)
+	require.Equal(t, []string{"k"}, crosscheck.Check(judged).Accepted)
+
+	findings := func(ops []history.Operation, viaRedis map[history.OpID]bool) []linear.Finding {
+		res, judged := checkRegisters(history.Header{}, ops, viaRedis)
+		require.Len(t, crosscheck.Check(judged).Rejected, len(res.Findings), "Porcupine disagrees")
+		return res.Findings
+	}
 
 	// The writes of other clients, and those that follow each other, need their own versions.
-	require.NotEmpty(t, checkRegisters(history.Header{}, correct, map[history.OpID]bool{3: true}).Findings)
+	require.NotEmpty(t, findings(correct, map[history.OpID]bool{3: true}))
 	sequential := operations("new", 127)
 	sequential[1].Return = 4
 	sequential[2].Call = 5
-	require.NotEmpty(t, checkRegisters(history.Header{}, sequential, viaRedis).Findings)
+	require.NotEmpty(t, findings(sequential, viaRedis))
 
 	// Combined writes make no room for other writes to the key that come later.
 	later := append(operations("new", 127),
 		history.Operation{ID: 5, Call: 9, Return: 10, Input: history.Input{Kind: history.Erase, Key: "k"}, Outcome: history.OK, Result: history.Result{Found: true}},
 		history.Operation{ID: 6, Call: 11, Return: 12, Input: history.Input{Kind: history.Put, Key: "k"}, Outcome: history.OK, Result: history.Result{Version: 128}})
-	require.NotEmpty(t, checkRegisters(history.Header{}, later, viaRedis).Findings)
+	require.NotEmpty(t, findings(later, viaRedis))
 	later[5].Result.Version++
-	require.Empty(t, checkRegisters(history.Header{}, later, viaRedis).Findings)
+	require.Empty(t, findings(later, viaRedis))
 
 	for message, wrong := range map[string][]history.Operation{
 		`"new" version 126`: operations("new", 126),
 		`"new" version 125`: operations("new", 125),
 		`"old" version 126`: operations("old", 126),
 	} {
-		res := checkRegisters(history.Header{}, wrong, viaRedis)
-		require.Len(t, res.Findings, 1, message)
-		require.Contains(t, res.Findings[0].Message, message)
+		found := findings(wrong, viaRedis)
+		require.Len(t, found, 1, message)
+		require.Contains(t, found[0].Message, message)
 	}
 }

@@ -37,8 +37,14 @@ func (r *runner) check(bounds linear.Options) *Result {
 		c.Violations = append(c.Violations, *v)
 	}
 	c.Violations = append(c.Violations, r.clients.Check(&r.evidence)...)
-	if r.mute != nil {
-		c.Violations = slices.DeleteFunc(c.Violations, func(v verdict.Violation) bool { return r.mute(v.Oracle) })
+	c.Violations = slices.DeleteFunc(c.Violations, func(v verdict.Violation) bool { return r.muted(v.Oracle) })
+	if res.Linear != nil && !r.muted(OraclePorcupine) {
+		ours := res.Linear.Findings
+		if r.muted(linear.Oracle) {
+			ours = nil // Porcupine then judges alone.
+		}
+		AskPorcupine(&c, h.Operations, ours)
+		r.evidence.Merge(&c.Evidence)
 	}
 	for _, a := range r.nemesis.active {
 		r.nemesis.count(a, effectsOf(a)) // a violation has ended the run under it
@@ -50,6 +56,8 @@ func (r *runner) check(bounds linear.Options) *Result {
 	res.Verdict, res.Undecided, res.Requirements = verdict.Judge(c), c.Undecided, c.Requirements
 	return res
 }
+
+func (r *runner) muted(oracle string) bool { return r.mute != nil && r.mute(oracle) }
 
 // checkTransactions checks the transactions. They have their own keys, so they are checked without
 // the other operations.

@@ -3,7 +3,8 @@
 // A run has four phases. Until Plan.HealAt, clients work while faults are injected. Then all faults
 // end, except that the nodes in Plan.StayDead stay down. Then the clients must write and read every
 // key within a bound of virtual time. Finally, without any client requests, a group transfers its
-// leadership and a node restarts. All phases form one history, which must be linearizable.
+// leadership and a node restarts. All phases form one history, which must be linearizable, by
+// the verdicts of both checker/linear and Porcupine.
 //
 // Invariants:
 //

@@ -1,0 +1,55 @@
+package run
+
+import (
+	"slices"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/crosscheck"
+)
+
+// OraclePorcupine requires that Porcupine and checker/linear agree on each key.
+const OraclePorcupine = "porcupine"
+
+// Names of the counters of keys, by whether Porcupine has reached a verdict within its budget.
+const (
+	CounterDecided   = "keys that Porcupine decided"
+	CounterUndecided = "keys that Porcupine left undecided"
+)
+
+// AskPorcupine adds a second verdict on some operations to a case: the counts of keys, and a
+// violation for each direction in which Porcupine contradicts our findings on those operations.
+func AskPorcupine(c *verdict.Case, ops []history.Operation, ours []linear.Finding) {
+	theirs := crosscheck.Check(ops)
+	c.Evidence.Add(CounterDecided, int64(len(theirs.Accepted)+len(theirs.Rejected)))
+	c.Evidence.Add(CounterUndecided, int64(len(theirs.Undecided)))
+
+	var onlyOurs, onlyTheirs []string
+	for _, f := range ours {
+		if slices.Contains(theirs.Accepted, f.Key) && !isStaleRead(ops, f.Operation) {
+			onlyOurs = append(onlyOurs, f.Key)
+		}
+	}
+	for _, key := range theirs.Rejected {
+		found := slices.ContainsFunc(ours, func(f linear.Finding) bool { return f.Key == key })
+		// Our checker takes the keys in order, and stops when it has enough findings.
+		unchecked := len(ours) == linear.DefaultMaxFindings && key > ours[len(ours)-1].Key
+		if !found && !unchecked {
+			onlyTheirs = append(onlyTheirs, key)
+		}
+	}
+	if len(onlyTheirs) > 0 {
+		c.Violations = append(c.Violations, *verdict.Violationf(OraclePorcupine, "rejects",
+			"Porcupine finds no linear order for the keys %q, although our own checker reports no violation on them", onlyTheirs))
+	}
+	if len(onlyOurs) > 0 {
+		c.Violations = append(c.Violations, *verdict.Violationf(OraclePorcupine, "accepts",
+			"Porcupine finds a linear order for the keys %q, although our own checker rejects them", onlyOurs))
+	}
+}
+
+// isStaleRead reports whether an operation asked for a stale value. Only our checker looks at those.
+func isStaleRead(ops []history.Operation, id history.OpID) bool {
+	return slices.ContainsFunc(ops, func(op history.Operation) bool { return op.ID == id && op.Stale })
+}
