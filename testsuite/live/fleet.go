@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Fleet is the part of a target.Store that all adapters share: processes behind proxies.
+// Fleet is the part of a target.Store that manages processes behind proxies.
 type Fleet struct {
 	*Cluster
 	// died is guarded by Cluster.acts.
@@ -24,9 +24,6 @@ func NewFleet(cfg ClusterConfig) (*Fleet, error) {
 
 // Launch starts a process and does not wait for it to answer.
 func (f *Fleet) Launch(id uint64, flags ...string) error { return f.launch(id, flags) }
-
-// Start is target.Store's.
-func (f *Fleet) Start(_ context.Context, id uint64) error { return f.Launch(id) }
 
 // Kill is target.Store's.
 func (f *Fleet) Kill(ctx context.Context, id uint64) error {

@@ -90,16 +90,12 @@ func (c *Cluster) launch(id uint64, flags []string) error {
 	if err != nil {
 		return fmt.Errorf("live: node %d: %w", id, err)
 	}
-	binary, args := c.cfg.Binary, c.Args(id, flags...)
-	if c.cfg.Command != nil {
-		binary, args = c.cfg.Command(c, id)
-	}
-	cmd := newCommand(binary, args...)
+	cmd := newCommand(c.cfg.Binary, c.Args(id, flags...)...)
 	cmd.Stdout, cmd.Stderr, cmd.Disk, cmd.Clock = log, log, n.disk, n.clock
 	c.course.Add(events.Event{Kind: events.Up, Node: int(id)})
 	group, err := process.Spawn(cmd)
 	if err != nil {
-		err = fmt.Errorf("live: starting %s: %w", binary, err)
+		err = fmt.Errorf("live: starting %s: %w", c.cfg.Binary, err)
 		c.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: err.Error()})
 		return errors.Join(err, conn.Close())
 	}

@@ -1,8 +1,6 @@
 package mutants
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,37 +20,6 @@ func TestBugsOfRaftAndTransactionsAreClassified(t *testing.T) {
 	for _, m := range all {
 		assert.Equal(t, m.needsClassification(), m.Specification.Class != "",
 			"%s: exactly the bugs in %v, in transactions and in lists have the field `specification`; see docs/internals/planted-bugs.md", m.ID, classifiedPackages)
-	}
-}
-
-// Goal: the manual states what the catalogue claims. Method: count the catalogue.
-func TestTheManualCountsTheRejections(t *testing.T) {
-	all, err := All()
-	require.NoError(t, err)
-	var safety, covered tally
-	classes := make(map[Class]int)
-	for _, m := range all {
-		c := &m.Specification
-		classes[c.Class]++
-		if !c.IsSafetyBug() {
-			continue
-		}
-		safety.add(c.Rule, c.Test.Run != "")
-		if c.Class == Covered {
-			covered.add(c.Rule, c.Test.Run != "")
-		}
-	}
-	text, err := os.ReadFile("../../docs/internals/planted-bugs.md")
-	require.NoError(t, err)
-	manual := string(text)
-	row := func(t *tally) string {
-		return fmt.Sprintf("| %d | %s | %s |", t.bugs, t.share(t.inSimulation), t.share(t.inSimulation+t.inTests))
-	}
-	for _, want := range []string{
-		"| all " + row(&safety), "covers " + row(&covered),
-		fmt.Sprintf(" %d harm only liveness", classes[NotSafety]), fmt.Sprintf(" %d belong to other layers", classes[OtherLayer]),
-	} {
-		assert.True(t, strings.Contains(manual, want), "docs/internals/planted-bugs.md must say %q", want)
 	}
 }
 

@@ -184,7 +184,27 @@ func TestEachKindNeedsItsEvidence(t *testing.T) {
 	p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{Kind: plan.Kill, Targets: []int{1}}}}
 	require.Equal(t, verdict.Pass, playFake(t, newActed(), p).Verdict.Outcome)
 	p.Faults = append(p.Faults, plan.Fault{Kind: plan.Isolate, Targets: []int{1}}) // no bytes cross its links
-	require.Equal(t, verdict.Vacuous, playFake(t, newActed(), p).Verdict.Outcome)
+	v := playFake(t, newActed(), p).Verdict
+	require.Equal(t, verdict.Vacuous, v.Outcome)
+	require.Equal(t, []string{"fault isolate took effect is 0, needs at least 1: the plan has faults of kind isolate"}, v.Reasons)
+}
+
+// Goal: ATTACK-2: a timeout is no violation, and the reason has the number of attempts. Method: all
+// nodes stay dead, which no valid plan asks for.
+func TestSilenceAfterHealingLeavesTheVerdictUnknown(t *testing.T) {
+	v := playFake(t, newActed(), &plan.Plan{Nodes: 3, HealAt: time.Second, StayDead: []int{1, 2, 3}}).Verdict
+	require.Equal(t, verdict.Unknown, v.Outcome, v.Reasons)
+	require.Regexp(t, `client 1 did not get through with a get of "k" within the bound \(attempts: [1-9]\d*\), at last: no node runs`, v.Reasons[0])
+}
+
+// Goal: a run finds the lost writes of a store whose code it does not know, and Porcupine agrees.
+func TestAStoreThatForgetsIsCaught(t *testing.T) {
+	s := newActed()
+	s.forgets = true
+	v := playFake(t, s, &plan.Plan{Nodes: 3, HealAt: time.Second}).Verdict
+	require.Len(t, v.Violations, 1)
+	require.Equal(t, "linearizability/no-order-for-get", v.Violations[0].Fingerprint)
+	require.EqualValues(t, 2, v.Evidence.Count(run.CounterDecided), "the key of the plan, and the one that clients read first")
 }
 
 // Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.

@@ -89,7 +89,7 @@ func TestCourseHasFaultsAndWhatTheyDid(t *testing.T) {
 }
 
 func TestOnlyRunsOfHoldfastCanBeSimulated(t *testing.T) {
-	for store, commands := range map[string]int{nameOfHoldfast: 4, "careless": 1} {
+	for store, commands := range map[string]int{nameOfHoldfast: 4, "another": 1} {
 		list := (&Result{Store: store}).commands("runs/x")
 		require.Len(t, list, commands, "the simulation knows one store only")
 		require.Equal(t, "holdfast check history runs/x/history.jsonl", list[len(list)-1].Command)

@@ -2,6 +2,7 @@ package attack
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -22,6 +23,8 @@ type acted struct {
 	course *target.Course
 	// refuse is the error of each change.
 	refuse error
+	// forgets makes the store acknowledge puts without keeping them.
+	forgets bool
 
 	mu                       sync.Mutex
 	members, running, paused []uint64
@@ -107,16 +110,21 @@ func (s *acted) Change(_ context.Context, f *plan.Fault, id uint64) (func(contex
 	return nil, s.set(f.Kind.Name, &s.members, id, f.Kind != plan.RemoveNode)
 }
 
-// Client returns the store itself, which serves whatever happens to its nodes.
+// Client returns the store itself, which serves as long as any node runs.
 func (s *acted) Client(context.Context, int, target.Patience) (target.Client, error) { return s, nil }
 
 func (s *acted) Do(_ context.Context, in history.Input, _ target.How) (history.Result, history.Outcome, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.running) == 0 {
+		return history.Result{}, history.Failed, errors.New("no node runs")
+	}
 	if in.Kind != history.Put {
 		return s.registers[in.Key], history.OK, nil
 	}
 	version := s.registers[in.Key].Version + 1
-	s.registers[in.Key] = history.Result{Found: true, Value: in.Value, Version: version}
+	if !s.forgets {
+		s.registers[in.Key] = history.Result{Found: true, Value: in.Value, Version: version}
+	}
 	return history.Result{Version: version}, history.OK, nil
 }

@@ -1,7 +1,6 @@
 // Package target is what a live run needs of a store, so that any store can be attacked in the same
 // way: processes that can be killed, paused and started again, a network between them that can be
-// cut, and clients. live.Holdfast is the adapter of this store; package careless shows that the
-// attack does not depend on it.
+// cut, and clients. live.Holdfast is the adapter of this store.
 //
 // Contract of an adapter, by number:
 //
