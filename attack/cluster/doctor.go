@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/internal/suggest"
 )
@@ -103,11 +103,7 @@ func sysctl(name string) string {
 }
 
 func proxyLinks() Capability {
-	var err error
-	if runtime.GOOS != "linux" {
-		err = fmt.Errorf("on %s, the proxy cannot tell which node has opened a connection", runtime.GOOS)
-	}
-	return capability("network: proxy (partition, delay)", err, "Run network faults on Linux, or remove them from the test.")
+	return capability("network: proxy (partition, delay)", relay.CheckOwners(), "Run network faults on Linux, or remove them from the test.")
 }
 
 func powerLoss() Capability {

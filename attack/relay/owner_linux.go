@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// CheckOwners returns nil, since Owners works on this system.
+func CheckOwners() error { return nil }
+
 // Owners returns which process has the other end of a connection; processes gives the nodes by
 // current process id. Others are Outside.
 func Owners(processes func() map[int]uint64) func(ours net.Conn) uint64 {

@@ -3,6 +3,8 @@ package live
 import (
 	"context"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/attack/relay"
 )
 
 // Fleet is the part of a target.Store that manages processes behind proxies.
@@ -21,6 +23,10 @@ func NewFleet(cfg ClusterConfig) (*Fleet, error) {
 	}
 	return &Fleet{Cluster: c}, nil
 }
+
+// CanDisturbLinks returns nil if the proxies can tell the links between nodes apart, and otherwise
+// the reason why they cannot.
+func (f *Fleet) CanDisturbLinks() error { return relay.CheckOwners() }
 
 // Launch starts a process and does not wait for it to answer.
 func (f *Fleet) Launch(id uint64, flags ...string) error { return f.launch(id, flags) }

@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 // program is the path of the holdfast program; it is built once.
 func program(t *testing.T) string {
 	t.Helper()
+	RequireProcesses(t)
 	binary, err := SharedProgram()
 	require.NoError(t, err)
 	return binary

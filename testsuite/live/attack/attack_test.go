@@ -3,6 +3,7 @@ package attack
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -89,6 +90,28 @@ func TestARunListsWhatIsNotPlayed(t *testing.T) {
 	require.NoError(t, json.Unmarshal(text, &saved))
 	require.Equal(t, res.Differently, saved.Differently)
 	require.Equal(t, res.Skipped, saved.Skipped)
+}
+
+// linkless is a store on a system whose proxies cannot tell the links apart.
+type linkless struct{ *acted }
+
+func (linkless) CanDisturbLinks() error { return errors.New("not on this system") }
+
+// Goal: faults that the system does not support are skipped with the reason, and the others decide
+// whether the run is conclusive.
+func TestFaultsOfLinksAreSkippedWhereTheyCannotWork(t *testing.T) {
+	one := []int{1}
+	p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{Kind: plan.Split, Targets: one}}}
+	require.Equal(t, verdict.Vacuous, playFake(t, linkless{newActed()}, p).Verdict.Outcome)
+
+	p.Faults = append(p.Faults, plan.Fault{Kind: plan.Kill, Targets: one})
+	res := playFake(t, linkless{newActed()}, p)
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
+	require.Empty(t, res.Differently)
+	require.Equal(t, []string{
+		"faults and delays of the network: not on this system",
+		"split: this run cannot inject it (faults: 1)",
+	}, res.Skipped)
 }
 
 // Each fault of the network has the same links as in the simulation.
@@ -255,6 +278,7 @@ func TestOnlyRunsThatTestedTooLittleAreRepeated(t *testing.T) {
 // program builds the holdfast program.
 func program(t *testing.T) string {
 	t.Helper()
+	live.RequireProcesses(t)
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	return binary

@@ -13,10 +13,14 @@ import (
 // describeStore lists what real processes do not do as the plan says, apart from the kinds of
 // faults that have no injector.
 func describeStore(rec *scenario.Record, p *plan.Plan, store target.Store) {
+	noLinks := checkLinks(store)
+	if noLinks != nil {
+		rec.Skipped("faults and delays of the network", noLinks.Error())
+	}
 	for _, f := range p.Faults {
 		switch {
 		case f.At >= p.HealAt:
-		case f.Kind == plan.Split:
+		case f.Kind == plan.Split && noLinks == nil:
 			rec.Differently(f.Kind.Name, "as a cut between nodes: clients reach both sides")
 		case f.Kind == plan.AddNode && f.Param == 1:
 			rec.Differently(f.Kind.Name, "as a voter instead of a learner")

@@ -4,8 +4,18 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/relay"
+	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
+
+// checkLinks returns the reason why rules for the links between a store's nodes would do nothing,
+// or nil.
+func checkLinks(store target.Store) error {
+	if s, ok := store.(interface{ CanDisturbLinks() error }); ok {
+		return s.CanDisturbLinks()
+	}
+	return nil
+}
 
 // linksOf are the links that a fault blocks in the simulation. hit is its target.
 func linksOf(f *plan.Fault, hit uint64, nodes int) (links []relay.Link) {

@@ -54,9 +54,13 @@ func (n *nemesis) engine() scenario.Engine {
 		Began: time.Now(), Scale: n.run.Scale, Leader: store.Leader, Heal: n.heal, Event: store.Course().Add, Logf: n.logf,
 		Injectors: map[plan.FaultKind]scenario.Injector{
 			plan.Kill: n.kill, plan.Pause: n.pause, plan.PowerLoss: n.powerLoss, plan.Blackout: n.blackout,
-			plan.Isolate: n.cut, plan.Split: n.cut, plan.OneWay: n.cut, plan.Bridge: n.cut, plan.Ring: n.cut, plan.Clog: n.cut,
-			plan.Throttle: n.throttle,
 		},
+	}
+	if checkLinks(store) == nil {
+		for _, kind := range []plan.FaultKind{plan.Isolate, plan.Split, plan.OneWay, plan.Bridge, plan.Ring, plan.Clog} {
+			e.Injectors[kind] = n.cut
+		}
+		e.Injectors[plan.Throttle] = n.throttle
 	}
 	if n.disks() != nil {
 		e.Injectors[plan.FailDisk], e.Injectors[plan.FullDisk] = n.failDisk, n.failDisk
