@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,8 +20,10 @@ import (
 
 // Goal: a plan can be carried out on real servers, over gRPC, with signals and connections, and
 // they survive it. Method: a plan with a fault of each class, most of them at the leader, and a
-// node that is killed repeatedly while it recovers; each kind must take effect.
+// node that is killed repeatedly while it recovers; each kind that this system supports must take
+// effect.
 func TestChaosRealProcesses(t *testing.T) {
+	live.RequireProcesses(t)
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	play := func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) }
@@ -57,7 +60,11 @@ func playLive(t *testing.T, binary string, p *plan.Plan, scale float64) *attack.
 	defer func() { require.NoError(t, store.Close()) }()
 	res, err := (&attack.Run{Store: store, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
 	require.NoError(t, err)
-	fmt.Fprintf(t.Output(), "%s\n%s\n", summary.Run(p, &res.Verdict, res.Took), summary.Evidence(&res.Verdict.Evidence))
+	recordRun(t, "live", p, &res.Verdict, res.Took)
+	fmt.Fprintln(t.Output(), summary.Evidence(&res.Verdict.Evidence))
+	for _, difference := range slices.Concat(res.Skipped, res.Differently) {
+		fmt.Fprintln(t.Output(), "  not as in the plan:", difference)
+	}
 	if o := res.Verdict.Outcome; o != verdict.Pass && o != verdict.Vacuous {
 		dir := filepath.Join(os.TempDir(), "holdfast-runs", "live")
 		require.NoError(t, res.Write(dir))

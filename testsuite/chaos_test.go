@@ -47,17 +47,17 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 				explain(t, r)
 				return
 			}
-			fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Virtual))
+			recordRun(t, "simulated", r.Plan, &r.Verdict, r.Virtual)
 		},
 	})
 	if t.Failed() {
 		t.FailNow()
 	}
 	inconclusive := report.Outcomes[verdict.Vacuous]
-	fmt.Fprintf(t.Output(), "%d runs, %v of simulated time, every history is linearizable; %d runs were inconclusive\n%s\n",
+	fmt.Fprintf(t.Output(), "%d simulated runs, %v of virtual time, every history is linearizable; %d runs were inconclusive\n%s\n",
 		report.Runs, report.Virtual.Round(time.Second), inconclusive, summary.Evidence(&report.Evidence))
 	require.LessOrEqual(t, inconclusive, seeds/5+3, "runs that tested less than they were meant to")
-	for _, counter := range []string{verdict.CounterAcknowledged, "leaders deposed", "durability audits"} {
+	for _, counter := range []string{verdict.CounterAcknowledged, run.CounterDecided, "leaders deposed", "durability audits"} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
 	return report
@@ -104,10 +104,11 @@ func TestChaosShardedClusters(t *testing.T) {
 
 // explain prints all that is needed to look at a failed run.
 func explain(t *testing.T, r *run.Result) {
+	recordRun(t, "simulated", r.Plan, &r.Verdict, r.Virtual)
 	dir := filepath.Join(os.TempDir(), "holdfast-runs", "seed-"+strconv.FormatUint(r.Plan.Seed, 10))
 	require.NoError(t, r.Write(dir))
-	t.Errorf("%s\n%s\nreplay it: go run ./cmd/holdfast sim replay %s\nreport: %s",
-		summary.Run(r.Plan, &r.Verdict, r.Virtual), strings.Join(r.Verdict.Reasons, "\n"), dir, filepath.Join(dir, run.ReportFile))
+	t.Errorf("%s\nreplay it: go run ./cmd/holdfast sim replay %s\nreport: %s",
+		strings.Join(r.Verdict.Reasons, "\n"), dir, filepath.Join(dir, run.ReportFile))
 }
 
 // Goal: fixed bugs stay fixed. Method: the kept plans that found them.

@@ -4,6 +4,6 @@
 // docs/internals/testing.md describes the runs.
 //
 // `go test -v ./testsuite -run TestChaos` runs a bounded number of seeds, and prints a line for
-// each. When one fails, it prints what was violated, the command that repeats it, and where its
-// report is.
+// each and a total. When one fails, it prints what was violated, the command that repeats it, and
+// where its report is.
 package testsuite

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // shownKinds is how many kinds of faults or limits a line names.
@@ -17,6 +18,7 @@ func Evidence(e *verdict.Evidence) string {
 	for _, topic := range []struct{ name, text string }{
 		{"operations", outcomesOf(e, "operations").String()},
 		{"transactions", outcomesOf(e, "transactions").String()},
+		{"Porcupine", porcupine(e)},
 		{"features", counters(e, "events of watches", "increments acknowledged", "keys expired", "locks taken", "backups restored")},
 		{"faults", faults(e)},
 		{"availability", counters(e, "load trials", "load calls judged", "load leases renewed")},
@@ -40,6 +42,13 @@ func counters(e *verdict.Evidence, names ...string) string {
 		}
 	}
 	return list(positive, len(positive))
+}
+
+func porcupine(e *verdict.Evidence) string {
+	if e.Count(run.CounterDecided)+e.Count(run.CounterUndecided) == 0 {
+		return ""
+	}
+	return decidedKeys(e) + " decided"
 }
 
 func faults(e *verdict.Evidence) string {

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Run describes one run in a line. elapsed is the time that passed for the cluster.
@@ -24,12 +25,45 @@ func Run(p *plan.Plan, v *verdict.Verdict, elapsed time.Duration) string {
 	if trials, _ := matching(&v.Evidence, "load trials with ", ""); len(trials) > 0 {
 		faults = "load trial with " + trials[0].Name
 	}
-	checked := count(outcomesOf(&v.Evidence, "operations").total(), "operation")
-	if n := outcomesOf(&v.Evidence, "transactions").total(); n > 0 {
-		checked += " and " + count(n, "transaction")
+	return fmt.Sprintf("seed %d: %s; %s in %v: %s; Porcupine decided %s; %s; %s", p.Seed, outcomeWithReason(v),
+		checked(&v.Evidence), elapsed.Round(100*time.Millisecond), linearizability(v), decidedKeys(&v.Evidence), cluster, faults)
+}
+
+// Total describes a number of runs in a line. e is the sum of their evidence.
+func Total(runs int, e *verdict.Evidence) string {
+	return fmt.Sprintf("%s, %s, %s that took effect; Porcupine decided %s",
+		count(int64(runs), "run"), checked(e), count(sum(faultsOf(e)), "fault"), decidedKeys(e))
+}
+
+// checked returns the numbers of operations and transactions.
+func checked(e *verdict.Evidence) string {
+	text := count(outcomesOf(e, "operations").total(), "operation")
+	if n := outcomesOf(e, "transactions").total(); n > 0 {
+		text += " and " + count(n, "transaction")
 	}
-	return fmt.Sprintf("seed %d: %s; %s in %v: %s; %s; %s",
-		p.Seed, Outcome(v.Outcome), checked, elapsed.Round(100*time.Millisecond), linearizability(v), cluster, faults)
+	return text
+}
+
+// decidedKeys returns the share of keys that Porcupine decided, like "4 of 5 keys".
+func decidedKeys(e *verdict.Evidence) string {
+	decided := e.Count(run.CounterDecided)
+	return number(decided) + " of " + count(decided+e.Count(run.CounterUndecided), "key")
+}
+
+// outcomeWithReason also says what an inconclusive run has missed.
+func outcomeWithReason(v *verdict.Verdict) string {
+	if v.Outcome != verdict.Vacuous {
+		return Outcome(v.Outcome)
+	}
+	missed := make([]string, len(v.Reasons))
+	for i, reason := range v.Reasons {
+		missed[i] = reason
+		// Most reasons are about a fault without effect, which can be said more briefly.
+		if fault, _, found := strings.Cut(reason, " took effect is 0, "); found {
+			missed[i] = fault + " had no effect"
+		}
+	}
+	return fmt.Sprintf("%s (%s)", Outcome(v.Outcome), strings.Join(missed, "; "))
 }
 
 // Outcome names an outcome for people.
@@ -43,6 +77,8 @@ func Outcome(o verdict.Outcome) string {
 // linearizability is the result of the check of a run's history.
 func linearizability(v *verdict.Verdict) string {
 	switch {
+	case slices.ContainsFunc(v.Violations, func(bad verdict.Violation) bool { return bad.Oracle == run.OraclePorcupine }):
+		return "the checkers DISAGREE"
 	case slices.ContainsFunc(v.Violations, func(bad verdict.Violation) bool { return bad.Oracle == linear.Oracle }):
 		return "NOT linearizable"
 	case slices.ContainsFunc(v.Reasons, func(reason string) bool { return strings.HasPrefix(reason, "not decided: ") }):
