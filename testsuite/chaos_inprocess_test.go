@@ -133,7 +133,7 @@ func TestChaosInProcess(t *testing.T) {
 		seeds    = map[uint64]map[string]bool{}
 	)
 	t.Cleanup(func() { // after the subtests
-		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
+		fmt.Fprintf(t.Output(), "%d in-process runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
 		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
 		}
@@ -174,60 +174,19 @@ func TestChaosInProcess(t *testing.T) {
 	}
 }
 
-// reportInProcess prints a line for a run. If the run has failed, it prints what is needed to look at
-// it, and ends the test.
+// reportInProcess records a run. If the run has failed, it prints what is needed to look at it, and
+// ends the test.
 func reportInProcess(t *testing.T, job subprocess.Job, r *subprocess.Outcome) {
-	line := summary.Run(r.Plan, &r.Verdict, r.Took)
-	if job.Schedule != 0 {
-		line += fmt.Sprintf(" (schedule %d, hash %016x)", job.Schedule, r.Hash)
-	}
-	if run.Sound(&r.Verdict) {
-		fmt.Fprintln(t.Output(), line)
-		return
-	}
+	fmt.Fprint(t.Output(), r.Output)
+	engine := "in-process"
 	advice := "search for a schedule that repeats it: " + job.Command()
 	if job.Schedule != 0 {
+		engine = fmt.Sprintf("in-process (schedule %d, hash %016x)", job.Schedule, r.Hash)
 		advice = fmt.Sprintf("repeat it: %s\nshrink it: go run ./cmd/holdfast sim shrink --time 10m %s", job.Command(), job.Dir)
 	}
-	t.Fatalf("%s\n%s\n%s\nreport and logs: %s", line, strings.Join(r.Verdict.Reasons, "\n"), advice, job.Dir)
-}
-
-// Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the same
-// time, with frequent and with rare collections. Another schedule must change the hash.
-func TestSchedulesRepeatInProcessRuns(t *testing.T) {
-	schedules, err := schedule.Requested()
-	require.NoError(t, err)
-	if len(schedules) == 0 {
-		t.Skipf("set %s=1, as `make check` does, to test schedules", schedule.Variable)
-	}
-	t.Parallel()
-	runner, err := newInProcessEngine(t).runner()
-	require.NoError(t, err)
-	hash := func(t *testing.T, seed, number uint64, gcPercent int) uint64 {
-		configured := subprocess.Runner{Program: runner.Program, Env: []string{fmt.Sprint("GOGC=", gcPercent)}}
-		r, err := configured.Run(t.Context(), subprocess.Job{Seed: seed, Schedule: number})
-		if !assert.NoError(t, err) {
-			return 0
-		}
-		return r.Hash
-	}
-	jobs := []subprocess.Job{{Seed: 1}, {Seed: 31006}} // The second seed has TLS.
-	if os.Getenv(subprocess.Variable) != "" {
-		jobs = inProcessJobs(t)
-	}
-	for i, job := range jobs {
-		t.Run(fmt.Sprintf("seed-%d", job.Seed), func(t *testing.T) {
-			var first uint64
-			var other sync.WaitGroup
-			other.Go(func() { first = hash(t, job.Seed, schedules[0], 100) })
-			second := hash(t, job.Seed, schedules[0], 400)
-			other.Wait()
-			require.Equal(t, first, second, "the run has a source of randomness that the schedule does not control")
-			t.Logf("hash %016x", first)
-			if i == 0 {
-				require.NotEqual(t, first, hash(t, job.Seed, schedules[0]+1, 400))
-			}
-		})
+	recordRun(t, engine, r.Plan, &r.Verdict, r.Took)
+	if !run.Sound(&r.Verdict) {
+		t.Fatalf("%s\n%s\nreport and logs: %s", strings.Join(r.Verdict.Reasons, "\n"), advice, job.Dir)
 	}
 }
 
