@@ -12,8 +12,9 @@ import (
 type pruner struct {
 	// versions are those that responses have reported, in ascending order.
 	versions []uint64
-	// readers counts the responses that saw a value. It omits values that have several writes.
-	readers map[string]int
+	// readers has the operations that saw a value, in the order of their calls. It omits values that
+	// have several writes.
+	readers map[string][]*history.Operation
 }
 
 // position is a state of the model, with what the pruner must know of the steps that led there.
@@ -27,12 +28,12 @@ type position struct {
 }
 
 func newPruner(ops []*history.Operation) *pruner {
-	p := &pruner{readers: map[string]int{}}
+	p := &pruner{readers: map[string][]*history.Operation{}}
 	writes := map[string]int{}
 	for _, op := range ops {
 		p.versions = append(p.versions, op.Result.Version)
 		if value, saw := op.Observed(); saw {
-			p.readers[value]++
+			p.readers[value] = append(p.readers[value], op)
 		} else if op.Kind.CarriesValue() {
 			writes[op.Value]++
 		}
@@ -59,8 +60,13 @@ func (p *pruner) step(from position, op *history.Operation) (position, bool) {
 	case replaced && from.unread > 0:
 		return from, false // The value cannot come back for its other readers.
 	case replaced && next.present:
-		to.unread = p.readers[next.value]
+		to.unread = len(p.readers[next.value])
 	case saw && from.unread > 0:
+		// Nothing comes between the readers of a value, so the order of their calls is as good as any.
+		readers := p.readers[from.value]
+		if op != readers[len(readers)-from.unread] {
+			return from, false
+		}
 		to.unread--
 	}
 	if op.Outcome == history.Unknown {
