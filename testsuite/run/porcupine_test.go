@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -57,10 +58,10 @@ func TestADisagreementWithPorcupineIsAViolation(t *testing.T) {
 
 // Goal: Porcupine accepts the histories of a correct cluster when it is the only judge. The planted
 // bugs JUDGE-01 and JUDGE-02 must make this test fail, which shows that it needs no other oracle to
-// find a stale read or a lost write. Method: drawn plans.
+// find a stale read or a lost write. Method: drawn plans. Planted bugs get the full size.
 func TestPorcupineAloneJudgesRuns(t *testing.T) {
 	others := func(oracle string) bool { return oracle != OraclePorcupine }
-	for seed := range uint64(6) {
+	for seed := range testsize.Pick[uint64](4, 40, 40) {
 		v := Execute(plan.Draw(seed), Options{Mute: others}).Verdict
 		require.Empty(t, v.Violations, "seed %d", seed)
 	}

@@ -1,5 +1,5 @@
 id: JUDGE-02
-title: a put is acknowledged but lost if its batch has already written the key, and only Porcupine judges the run
+title: a put is acknowledged but lost if it follows a delete in the log, and only Porcupine judges the run
 origin: own
 source: "docs/guarantees.md"
 directed:
@@ -10,7 +10,7 @@ edits:
     func: store.put
     old: 's.keyBuf = s.keys.data(s.keyBuf[:0], key)'
     new: |
-      if s.overlay.find(key) != nil {
+      if s.lastDelete == s.meta.index {
       	return
       }
       s.keyBuf = s.keys.data(s.keyBuf[:0], key)
