@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -125,6 +126,10 @@ func TestPauseAndKillReachDaemons(t *testing.T) {
 		require.GreaterOrEqual(t, len(pids), 4)
 		require.NoError(t, r.Kill(t.Context(), 1))
 		for _, pid := range pids {
+			if runtime.GOOS != "linux" {
+				// Without the guard of package sandbox, a dead orphan stays until init has reaped it.
+				await(t, func() bool { return syscall.Kill(pid, 0) != nil })
+			}
 			require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH)
 		}
 		require.Empty(t, r.Running())
