@@ -38,6 +38,6 @@ func printTotal() {
 	fmt.Printf(`
 Total: %s.
 To see one run as a page, execute this at the root of the repository, and open runs/seed-1/report.html:
-    go run ./cmd/holdfast sim run --sharded --seeds 1 --keep
+    go run ./cmd/holdfast sim run --seeds 1 --keep
 `, summary.Total(total.runs, &total.evidence))
 }

@@ -16,7 +16,7 @@ import (
 // commands on one key into one batch or transaction, whose writes share a version, and clients see
 // only the version of the last one. The reported versions then have the right order, but may leave
 // no room for the other writes. A violation therefore counts only if it remains when there is room
-// for those writes, and for no others. judged has the operations with the versions that res is about.
+// for those writes, and for no others. judged has the operations as they were checked.
 func checkRegisters(header history.Header, ops []history.Operation, viaRedis map[history.OpID]bool) (res *linear.Result, judged []history.Operation) {
 	res = linear.Check(&history.History{Header: header, Operations: ops}, linear.Options{})
 	if len(res.Findings) == 0 {

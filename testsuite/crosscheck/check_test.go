@@ -69,7 +69,8 @@ func TestOutcomesDecideWhenAWriteMayTakeEffect(t *testing.T) {
 }
 
 // Goal: CROSS-2, CROSS-3: a search ends at its budget, and then has no verdict, whichever would be
-// right. Method: a wrong read after many overlapping puts, and a correct history with too few steps.
+// right. Method: a wrong read after many overlapping puts, and a correct history with too few
+// steps.
 func TestAKeyBeyondItsBudgetIsUndecided(t *testing.T) {
 	const puts = 40
 	var ops []history.Operation

@@ -49,7 +49,7 @@ func AskPorcupine(c *verdict.Case, ops []history.Operation, ours []linear.Findin
 	}
 }
 
-// isStaleRead reports whether an operation asked for a stale value. Only our checker looks at those.
+// isStaleRead reports whether an operation asked for a stale value. Porcupine ignores those.
 func isStaleRead(ops []history.Operation, id history.OpID) bool {
 	return slices.ContainsFunc(ops, func(op history.Operation) bool { return op.ID == id && op.Stale })
 }
