@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -23,7 +24,7 @@ import (
 // node that is killed repeatedly while it recovers; each kind that this system supports must take
 // effect.
 func TestChaosRealProcesses(t *testing.T) {
-	live.RequireProcesses(t)
+	testos.RequireServers(t)
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	play := func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/testos"
 )
 
 func TestMain(m *testing.M) {
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 // program is the path of the holdfast program; it is built once.
 func program(t *testing.T) string {
 	t.Helper()
-	RequireProcesses(t)
+	testos.RequireServers(t)
 	binary, err := SharedProgram()
 	require.NoError(t, err)
 	return binary

@@ -52,14 +52,6 @@ func Exec(ctx context.Context, stdin, binary string, args ...string) (Exit, erro
 	return exit, nil
 }
 
-// RequireProcesses skips a test on a system that cannot supervise the processes of a Cluster or of
-// Exec.
-func RequireProcesses(t interface{ Skip(args ...any) }) {
-	if runtime.GOOS == "windows" {
-		t.Skip("real processes cannot be supervised on Windows; run this test in WSL 2")
-	}
-}
-
 // Build compiles the holdfast program into a directory and returns its path. The working directory
 // must be inside the module.
 func Build(ctx context.Context, dir string) (string, error) {

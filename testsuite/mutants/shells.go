@@ -30,7 +30,7 @@ var defaultSeeds = map[Testbed]uint64{Simulation: DefaultSeeds, InProcess: 600, 
 const shellReplays = 30
 
 const (
-	liveHunterPackage = "./testsuite/mutants/shellhunter"
+	liveHunterPackage = "./testsuite/mutants/livehunter"
 	serverPackage     = "./cmd/holdfast"
 )
 

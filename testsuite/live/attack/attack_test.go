@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -278,7 +279,7 @@ func TestOnlyRunsThatTestedTooLittleAreRepeated(t *testing.T) {
 // program builds the holdfast program.
 func program(t *testing.T) string {
 	t.Helper()
-	live.RequireProcesses(t)
+	testos.RequireServers(t)
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	return binary

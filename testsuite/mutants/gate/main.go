@@ -62,7 +62,7 @@ func compile(root string, all []mutants.Mutant) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	list, err := o.Write(dir)
+	list, err := overlay.Write(dir, o.Files())
 	if err != nil {
 		return err
 	}

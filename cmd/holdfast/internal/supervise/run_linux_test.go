@@ -227,8 +227,9 @@ func TestCommandInheritsOpenFiles(t *testing.T) {
 	require.Zero(t, c.exitCode())
 }
 
-// echoes is an interactive command that survives Ctrl-C.
-const echoes = `trap 'echo interrupted' INT; test -t 0 -a -t 1 && echo "rea"dy; until [ "$line" = quit ]; do read line </dev/tty && echo "got:$line"; done; exit 4`
+// echoes is an interactive command that survives Ctrl-C. It ends with its terminal, so that it does
+// not spin after a test that was killed.
+const echoes = `trap 'echo interrupted' INT; test -t 0 -a -t 1 && echo "rea"dy; until [ "$line" = quit ] || ! test -t 0; do read line </dev/tty && echo "got:$line"; done; exit 4`
 
 // SUPER-3: Ctrl-C does not start a stop, which would kill the command at once.
 func TestInteractiveCommandSurvivesCtrlC(t *testing.T) {
