@@ -1,13 +1,14 @@
 package server
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -63,25 +64,26 @@ func TestReadsThroughAFollowerReportALowLevel(t *testing.T) {
 }
 
 // Goal: a node that has missed an upgrade because it was removed sends its readers elsewhere.
-// Method: a cluster upgrades without node 3, which still has an old program and its replica. The node
-// either knows of its removal, or was down at that time.
+// Method: a cluster upgrades without one node, which keeps its replica. That node either knows of its
+// removal, since it was the leader, or was down at the time.
 func TestNodesOutOfServiceAskForNoUpgrade(t *testing.T) {
 	for name, aware := range map[string]bool{"aware": true, "unaware": false} {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			c := startCluster(t, 3, func(cfg *Config) { cfg.Tuning.MaxLevel = feature.LevelExpiry - 1 })
 			c.put(1, "k", "v")
-			c.catchUp(3)
-			old := c.config(3, false)
-			if !aware {
-				c.stop(3)
-			}
-			c.remove(3)
+			removed := c.leader()
 			if aware {
-				c.await("node 3 knows of its removal", func() bool { return c.member(3, 3) == nil })
-				c.stop(3)
+				c.remove(removed)
+				require.Nil(t, c.member(removed, removed))
+				c.stop(removed)
+			} else {
+				c.stop(removed)
+				c.remove(removed)
 			}
+
 			c.tune = nil
-			for id := env.NodeID(1); id <= 2; id++ {
+			others := slices.Sorted(maps.Keys(c.servers))
+			for _, id := range others {
 				c.stop(id)
 				c.start(id, false)
 			}
@@ -90,11 +92,12 @@ func TestNodesOutOfServiceAskForNoUpgrade(t *testing.T) {
 				return must(operator.Upgrade(t.Context(), &kvpb.UpgradeRequest{})).Done
 			})
 
-			// The others are down, so that they cannot tell node 3 anything.
-			c.stop(1)
-			c.stop(2)
-			c.startWith(old)
-			resp, err := c.clients[3].Do(t.Context(), &kvpb.Request{
+			// The others are down, so that they cannot tell the removed node anything.
+			for _, id := range others {
+				c.stop(id)
+			}
+			c.start(removed, false)
+			resp, err := c.clients[removed].Do(t.Context(), &kvpb.Request{
 				Kind: kvpb.RequestKind_READ, Stale: true, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET_TTL, Key: []byte("k")}},
 			})
 			require.NoError(t, err)
