@@ -50,7 +50,10 @@ func Ablate(found *hunt.Report, t *Task) *Ablation {
 			out.Needs = append(out.Needs, class)
 		}
 	}
-	out.Others = a.find(nil, func(oracle string) bool { return oracle == found.Found.Oracle })
+	out.Others = a.find(nil, func(oracle string) bool {
+		// Porcupine checks the same property as our own checker, so it does not count as another oracle.
+		return oracle == found.Found.Oracle || (oracle == run.OraclePorcupine && found.Found.Oracle == linear.Oracle)
+	})
 	out.Outside = a.find(nil, func(oracle string) bool { return !slices.Contains(outside, oracle) })
 	return out
 }
