@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 // today is the path of today's program.
 func today(t *testing.T) string {
 	t.Helper()
+	testos.RequireServers(t)
 	binary, err := live.SharedProgram()
 	require.NoError(t, err)
 	return binary
