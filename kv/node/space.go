@@ -96,7 +96,7 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 		}
 	}
 	oldest, newest := d.flush.log.Segments()
-	wanted := d.mostlyDeleted(now, newest, m) || d.Short()
+	wanted := d.mostlyDeleted(now, newest, m) || d.space.Tight()
 	if wanted && oldest < newest && now >= d.nextTrim {
 		d.nextTrim = now.Add(trimEvery)
 		d.flush.trim = true

@@ -330,6 +330,26 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 	}
 }
 
+// HEALTH-5. A node must not reject writes for the space of a log that it can shorten.
+func TestANodeNearItsReserveShortensItsLog(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		d := onSmallDisks(t, 1, 0, smallDisk)
+		for range 30 {
+			require.True(t, d.write("client", 30<<10))
+		}
+		time.Sleep(time.Minute)
+		disk := d.disks[1]
+		const reserve = smallDisk / 4
+		before := disk.Used()
+		disk.SetCapacity(before + reserve + reserve/16)
+		for range 50 {
+			time.Sleep(100 * time.Millisecond)
+			require.False(t, d.anyFull())
+		}
+		require.Less(t, disk.Used(), before-reserve/16)
+	})
+}
+
 // HEALTH-5. The writes take less time than passes between two polls of the disk.
 func TestABurstLeavesHalfOfTheReserve(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

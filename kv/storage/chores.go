@@ -15,6 +15,8 @@ import (
 type chores struct {
 	// sample holds a token when depth is out of date, and release when there are snapshots.
 	sample, release chan struct{}
+	// compacted holds a token when spare iterators may pin tables that were replaced.
+	compacted chan struct{}
 	// depth is the number of sublevels in level 0 at the last sample.
 	depth atomic.Int32
 
@@ -23,16 +25,18 @@ type chores struct {
 }
 
 func newChores() *chores {
-	return &chores{sample: make(chan struct{}, 1), release: make(chan struct{}, 1)}
+	return &chores{sample: make(chan struct{}, 1), release: make(chan struct{}, 1), compacted: make(chan struct{}, 1)}
 }
 
-func (c *chores) run(ctx context.Context, db *pebble.DB) {
+func (c *chores) run(ctx context.Context, db *pebble.DB, spares *spareIterators) {
 	for {
 		select {
 		case <-c.sample:
 			c.depth.Store(db.Metrics().Levels[0].Sublevels)
 		case <-c.release:
 			c.closeSnapshots()
+		case <-c.compacted:
+			spares.closeAll()
 		case <-ctx.Done():
 			return
 		}

@@ -67,7 +67,7 @@ func OpenPebble(dir string, fs env.FS, opts PebbleOptions) (*Pebble, error) {
 	p.pacer.sleep = time.Sleep
 	p.ready.Store(true)
 	p.reclaimer.work.Go(p.reclaimAll)
-	p.reclaimer.work.Go(func() { p.chores.run(p.reclaimer.ctx, p.db) })
+	p.reclaimer.work.Go(func() { p.chores.run(p.reclaimer.ctx, p.db, &p.spares) })
 	return p, nil
 }
 

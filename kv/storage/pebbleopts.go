@@ -120,7 +120,7 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { p.stalls.Add(1) },
 			FlushEnd:        p.room.flushEnded,
 			CompactionBegin: p.room.compactionBegan,
-			CompactionEnd:   p.room.compactionEnded,
+			CompactionEnd:   p.compactionEnded,
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				p.fail(fmt.Errorf("file %s is damaged: %w", info.Path, info.Details))
 			},

@@ -109,6 +109,13 @@ func (r *room) flushEnded(info pebble.FlushInfo) {
 
 func (r *room) compactionBegan(pebble.CompactionInfo) { r.running++ }
 
+// compactionEnded is called with Pebble's mutex held. From now on the replaced tables count as used
+// space, so nothing idle may keep them.
+func (p *Pebble) compactionEnded(info pebble.CompactionInfo) {
+	p.room.compactionEnded(info)
+	sleep.Wake(p.chores.compacted)
+}
+
 func (r *room) compactionEnded(info pebble.CompactionInfo) {
 	for _, t := range info.Output.Tables {
 		subtract(&r.compacting, int64(t.Size))

@@ -3,6 +3,8 @@ package storage
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,16 +12,37 @@ import (
 )
 
 // keepIteratorFor is how long a snapshot keeps an iterator between scans. Unlike the snapshot, an
-// iterator pins memtables and files.
+// iterator pins memtables and files, so the end of a compaction closes it at once.
 const keepIteratorFor = time.Second
 
 // spareIterators knows the snapshots that may have a spare iterator. Pebble panics if it is closed
 // with an open iterator, and a node that is killed does not close its snapshots.
-type spareIterators struct{ owners sync.Map }
+type spareIterators struct {
+	mu     sync.Mutex
+	owners map[*pebbleSnapshot]struct{}
+}
+
+func (r *spareIterators) add(s *pebbleSnapshot) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.owners == nil {
+		r.owners = make(map[*pebbleSnapshot]struct{})
+	}
+	r.owners[s] = struct{}{}
+}
+
+func (r *spareIterators) remove(s *pebbleSnapshot) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.owners, s)
+}
 
 func (r *spareIterators) closeAll() {
-	for s := range r.owners.Range {
-		s.(*pebbleSnapshot).closeSpare()
+	r.mu.Lock()
+	owners := slices.Collect(maps.Keys(r.owners))
+	r.mu.Unlock()
+	for _, s := range owners {
+		s.closeSpare()
 	}
 }
 
@@ -113,7 +136,7 @@ func (s *pebbleSnapshot) keep(it *pebble.Iterator, expiry *time.Timer) bool {
 	s.spare = it
 	if s.expiry == nil {
 		s.expiry = time.AfterFunc(keepIteratorFor, s.closeSpare)
-		s.engine.spares.owners.Store(s, nil)
+		s.engine.spares.add(s)
 	}
 	return true
 }
@@ -123,7 +146,7 @@ func (s *pebbleSnapshot) closeSpare() {
 	defer s.mu.Unlock()
 	if s.expiry != nil {
 		s.expiry.Stop()
-		defer s.engine.spares.owners.Delete(s)
+		defer s.engine.spares.remove(s)
 	}
 	if s.spare != nil {
 		_ = s.spare.Close() // an iterator is kept only if it has no error

@@ -127,3 +127,22 @@ func TestACompactionWaitsForRoom(t *testing.T) {
 		require.Less(t, disk.Used(), before*3/4)
 	})
 }
+
+// STO-8. A snapshot keeps an iterator between its scans, which must not keep replaced tables.
+func TestAnIdleSnapshotKeepsNoReplacedTables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.NewDisk(1)
+		e := filledEngine(t, disk)
+		defer e.Close()
+		before := disk.Used()
+		apply(t, e, deleteEverySecondKey)
+		snapshot, err := e.Snapshot()
+		require.NoError(t, err)
+		defer snapshot.Close()
+		for disk.Used() > before*3/4 {
+			require.NoError(t, snapshot.Scan(largeKey(0), largeKey(2), func(_, _ []byte) bool { return true }))
+			time.Sleep(70 * time.Millisecond)
+			require.Less(t, disk.Used(), before+before/8)
+		}
+	})
+}
