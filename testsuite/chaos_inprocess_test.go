@@ -71,8 +71,8 @@ var checks = []string{
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }
 
-// inProcessJobs returns the runs that HOLDFAST_IN_PROCESS selects: a seed, a range like 1-500, or the
-// path of a plan. Each is free running, unless it is a plan with a schedule.
+// inProcessJobs returns the runs that HOLDFAST_IN_PROCESS selects: a seed, a range like 1-500, or
+// the path of a plan. Each is free running, unless it is a plan with a schedule.
 func inProcessJobs(t *testing.T) (jobs []subprocess.Job) {
 	text := os.Getenv(subprocess.Variable)
 	first, last, err := schedule.ParseRange(text)

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
-// Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the same
-// time, with frequent and with rare collections. Another schedule must change the hash.
+// Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the
+// same time, with frequent and with rare collections. Another schedule must change the hash.
 func TestSchedulesRepeatInProcessRuns(t *testing.T) {
 	schedules, err := schedule.Requested()
 	require.NoError(t, err)

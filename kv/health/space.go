@@ -107,8 +107,8 @@ func (s *Space) judge(before Shortage) Shortage {
 // does not change with each segment of the log.
 func (s *Space) resumeAt() uint64 { return s.reserve + s.reserve/8 }
 
-// Tight reports whether this node has a shortage, or too little space to end one. It should then free
-// what it can, or else the next few writes would stop a cluster that has just resumed.
+// Tight reports whether this node has a shortage, or too little space to end one. It should then
+// free what it can, or else the next few writes would stop a cluster that has just resumed.
 func (s *Space) Tight() bool { return s.Own() != NoShortage || s.free < s.resumeAt() }
 
 // Receive records the announcement of another node.

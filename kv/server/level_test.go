@@ -64,8 +64,8 @@ func TestReadsThroughAFollowerReportALowLevel(t *testing.T) {
 }
 
 // Goal: a node that has missed an upgrade because it was removed sends its readers elsewhere.
-// Method: a cluster upgrades without one node, which keeps its replica. That node either knows of its
-// removal, since it was the leader, or was down at the time.
+// Method: a cluster upgrades without one node, which keeps its replica. That node either knows of
+// its removal, since it was the leader, or was down at the time.
 func TestNodesOutOfServiceAskForNoUpgrade(t *testing.T) {
 	for name, aware := range map[string]bool{"aware": true, "unaware": false} {
 		runInVirtualTime(t, name, func(t *testing.T) {

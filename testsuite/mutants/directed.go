@@ -20,8 +20,8 @@ const directedSchedules = 10
 func hasSchedules(pkg string) bool { return pkg == "./testsuite/inprocess" || pkg == "./kv/server" }
 
 // runTest runs a directed test with a mutant switched on, or with none if m is nil, and reports
-// whether the test failed. The number of the schedule matters only if the test has schedules. A test
-// that did not run, or did not finish, is an error.
+// whether the test failed. The number of the schedule matters only if the test has schedules. A
+// test that did not run, or did not finish, is an error.
 func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant, number uint64) (failed bool, output []byte, err error) {
 	program, err := b.tests(ctx, test.Package)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package schedule makes a bubble of testing/synctest repeat exactly. It edits copies of a few files
-// of Go's standard library for `go build -overlay`, and neither changes the Go installation nor
-// affects a program that is built without the overlay.
+// Package schedule makes a bubble of testing/synctest repeat exactly. It edits copies of a few
+// files of Go's standard library for `go build -overlay`, and neither changes the Go installation
+// nor affects a program that is built without the overlay.
 //
 // A schedule is a positive number. In a process that was built with Flags and started with
 // Environ, one goroutine of the bubble has the turn. When it blocks, the schedule chooses the next

@@ -13,8 +13,8 @@ const supported = true
 
 func runtimeHash() uint64 { return runtime.ScheduleHash() }
 
-// Protobuf varies the spaces in its text and JSON with the bytes of the program. Messages would then
-// have other lengths, and a run another course, in a program that was built with other flags.
+// Protobuf varies the spaces in its text and JSON with the bytes of the program. Messages would
+// then have other lengths, and a run another course, in a program that was built with other flags.
 func init() { disableProtobufNoise() }
 
 //go:linkname disableProtobufNoise google.golang.org/protobuf/internal/detrand.Disable

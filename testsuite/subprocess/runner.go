@@ -87,7 +87,8 @@ func readOutcome(dir string) (*Outcome, error) {
 	return outcome, json.Unmarshal(text, outcome)
 }
 
-// recordCrash gives the outcome its verdict. It saves what is known of the run, unless dir is empty.
+// recordCrash gives the outcome its verdict. It saves what is known of the run, unless dir is
+// empty.
 func (o *Outcome) recordCrash(dir string) error {
 	crash := verdict.Violationf(run.OracleCrash, "process", "%s", o.Output)
 	o.Verdict = verdict.Judge(verdict.Case{Violations: []verdict.Violation{*crash}})

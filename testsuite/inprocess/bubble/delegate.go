@@ -22,8 +22,8 @@ import (
 
 // Delegate reports whether the caller must leave its bubble to another process. That is so if
 // schedule.Variable asks for schedules. Delegate has then run the whole test or subtest t with each
-// of them, in processes of its own, and has passed the result on to t. A test may call it only once,
-// and the tests of the package must end with RemoveProgram.
+// of them, in processes of its own, and has passed the result on to t. A test may call it only
+// once, and the tests of the package must end with RemoveProgram.
 func Delegate(t *testing.T) bool {
 	t.Helper()
 	schedules, err := schedule.Requested()
@@ -123,7 +123,8 @@ func packageDir() string {
 // programDir has the program of scheduledProgram, or is "".
 var programDir string
 
-// scheduledProgram returns the tests of the current package in a program that can follow a schedule.
+// scheduledProgram returns the tests of the current package in a program that can follow a
+// schedule.
 var scheduledProgram = sync.OnceValues(func() (program string, err error) {
 	if schedule.Supported() {
 		return os.Executable()
