@@ -50,6 +50,8 @@ type ClusterConfig struct {
 	Seed uint64
 	// Clocks lets the wall clocks of the nodes be shifted, if the machine permits that.
 	Clocks bool
+	// Command is the program of a node, with its arguments; nil is `holdfast server` of Binary.
+	Command func(c *Cluster, id uint64) (binary string, args []string)
 }
 
 // Cluster is a number of `holdfast server` processes on loopback ports. It is safe for concurrent

@@ -90,12 +90,16 @@ func (c *Cluster) launch(id uint64, flags []string) error {
 	if err != nil {
 		return fmt.Errorf("live: node %d: %w", id, err)
 	}
-	cmd := newCommand(c.cfg.Binary, c.Args(id, flags...)...)
+	binary, args := c.cfg.Binary, c.Args(id, flags...)
+	if c.cfg.Command != nil {
+		binary, args = c.cfg.Command(c, id)
+	}
+	cmd := newCommand(binary, args...)
 	cmd.Stdout, cmd.Stderr, cmd.Disk, cmd.Clock = log, log, n.disk, n.clock
 	c.course.Add(events.Event{Kind: events.Up, Node: int(id)})
 	group, err := process.Spawn(cmd)
 	if err != nil {
-		err = fmt.Errorf("live: starting %s: %w", c.cfg.Binary, err)
+		err = fmt.Errorf("live: starting %s: %w", binary, err)
 		c.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: err.Error()})
 		return errors.Join(err, conn.Close())
 	}

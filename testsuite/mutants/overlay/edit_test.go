@@ -95,5 +95,5 @@ func TestEditsThatDoNotApply(t *testing.T) {
 		require.ErrorContains(t, o.Add("X-1", []Edit{good, bad}), want)
 	}
 	require.ErrorContains(t, o.Add("X 1", []Edit{good}), "letters, digits and hyphens")
-	require.Empty(t, o.files())
+	require.Empty(t, o.Files())
 }
