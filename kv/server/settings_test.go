@@ -309,6 +309,14 @@ var settingRows = map[string]func(*settingTest){
 		t.Tuning.MaxHeld = 7 << 20
 		t.expect(reaches{"kv.cfg.MaxHeld": 7 << 20})
 	},
+	"Tuning.NoProcessMetrics": func(t *settingTest) {
+		t.Tuning.NoProcessMetrics = true
+		t.MetricsAddress = t.reservedAddress()
+		_, body := httpGet(t.T, t.start(), "/metrics")
+		require.Contains(t, body, "\nholdfast_")
+		require.NotContains(t, body, "\ngo_")
+		require.NotContains(t, body, "\nprocess_")
+	},
 	"Tuning.NoWriteStalls": func(t *settingTest) {
 		t.Tuning.NoWriteStalls = true
 		t.expect(reaches{"engine.opts.NoWriteStalls": true})
