@@ -5,23 +5,24 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/shrink"
 	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 // Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the
 // same time, with frequent and with rare collections. Another schedule must change the hash.
 func TestSchedulesRepeatInProcessRuns(t *testing.T) {
-	schedules, err := schedule.Requested()
-	require.NoError(t, err)
-	if len(schedules) == 0 {
-		t.Skipf("set %s=1, as `make check` does, to test schedules", schedule.Variable)
-	}
-	t.Parallel()
+	schedules := requireSchedules(t)
 	runner, err := newInProcessEngine(t).runner()
 	require.NoError(t, err)
 	hash := func(t *testing.T, seed, number uint64, gcPercent int) uint64 {
@@ -50,4 +51,40 @@ func TestSchedulesRepeatInProcessRuns(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Goal: a failing run is saved with its schedule, fails again from the saved plan, and shrinks.
+// Method: the network is so slow that no client finishes.
+func TestAFailingInProcessRunRepeatsAndShrinks(t *testing.T) {
+	schedules := requireSchedules(t)
+	runner, err := newInProcessEngine(t).runner()
+	require.NoError(t, err)
+	p := &plan.Plan{Version: plan.Version, Seed: 1, Nodes: 1, Clients: 1, Settings: plan.ServerSettings(), HealAt: time.Second, Network: plan.Network{DelayBase: time.Minute}}
+	for i := range 8 {
+		p.Operations = append(p.Operations, plan.Operation{Client: 1, Kind: history.Put, Key: "k", Value: fmt.Sprint("v", i)})
+	}
+	job := subprocess.Job{Plan: p, Schedule: schedules[0], Dir: t.TempDir()}
+	failed, err := runner.Run(t.Context(), job)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Stalled, failed.Verdict.Outcome)
+
+	saved, _, err := run.ReadPlan(job.Dir)
+	require.NoError(t, err)
+	probe := runner.Probe(t.Context())
+	require.Equal(t, failed.Hash, probe(saved).TraceHash)
+	report, err := shrink.Minimize(saved, shrink.Options{Probe: probe, Runs: 4, Workers: 1})
+	require.NoError(t, err)
+	require.Less(t, report.After.Operations, report.Before.Operations)
+	require.Equal(t, job.Schedule, report.Plan.Schedule)
+}
+
+// requireSchedules skips a test unless schedules were asked for, and otherwise makes it parallel.
+func requireSchedules(t *testing.T) []uint64 {
+	schedules, err := schedule.Requested()
+	require.NoError(t, err)
+	if len(schedules) == 0 {
+		t.Skipf("set %s=1, as `make check` does, to test schedules", schedule.Variable)
+	}
+	t.Parallel()
+	return schedules
 }

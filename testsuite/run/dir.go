@@ -160,14 +160,15 @@ func ReadPlan(path string) (p *plan.Plan, hash string, err error) {
 }
 
 // Read reads the plan of a run directory, or a plan file, and what was recorded of the run. A
-// plan file has an empty summary, and a live run has no trace hash.
+// plan file and an in-process run have an empty summary, and a live run has no trace hash.
 func Read(path string) (p *plan.Plan, recorded Summary, err error) {
 	planFile := path
 	if info, err := os.Stat(path); err != nil {
 		return nil, recorded, err
 	} else if info.IsDir() {
 		planFile = filepath.Join(path, "plan.json")
-		if recorded, err = readSummary(path); err != nil {
+		recorded, err = readSummary(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, recorded, err
 		}
 	}

@@ -25,7 +25,7 @@ func TestPlansOfSimulatedAndLiveRunsAreRead(t *testing.T) {
 		{files: map[string]string{"run.json": simulated, LiveFile: live}, hash: "00ff"},
 		{files: map[string]string{LiveFile: simulated}, says: "live.json is not the summary of a run"},
 		{files: map[string]string{"run.json": live}, says: "run.json is not the summary of a run"},
-		{files: map[string]string{}, says: "run.json: no such file"},
+		{files: map[string]string{}}, // An in-process run has no summary.
 	} {
 		dir := t.TempDir()
 		f, err := os.Create(filepath.Join(dir, "plan.json"))
