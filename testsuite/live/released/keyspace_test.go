@@ -1,10 +1,12 @@
 package released
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -31,15 +33,38 @@ const (
 // keyspacePorts has the addresses at which node 1 serves the keyspaces of a set, by their names.
 type keyspacePorts map[string]string
 
-func (s set) keyspacePorts(t *testing.T) keyspacePorts {
+// keyspacePorts chooses the addresses for the data in a directory.
+func (s set) keyspacePorts(t *testing.T, dir string) keyspacePorts {
 	if !s.hasKeyspaces() {
 		return nil
 	}
-	ports := keyspacePorts{"default": testport.Address(t), "k8s": testport.Address(t)}
+	ports := keyspacePorts{"default": unrecordedAddress(t, dir), "k8s": unrecordedAddress(t, dir)}
 	if s.hasTenant() {
-		ports[tenant] = testport.Address(t)
+		ports[tenant] = unrecordedAddress(t, dir)
 	}
 	return ports
+}
+
+// unrecordedAddress returns an address whose port occurs in no file below a directory. A node
+// refuses a port at which the recorded cluster has served another keyspace.
+func unrecordedAddress(t *testing.T, dir string) string {
+	for {
+		address := testport.Address(t)
+		_, port, err := net.SplitHostPort(address)
+		require.NoError(t, err)
+		recorded := false
+		require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.Type().IsRegular() {
+				return err
+			}
+			content, err := os.ReadFile(path)
+			recorded = recorded || bytes.Contains(content, []byte(port))
+			return err
+		}))
+		if !recorded {
+			return address
+		}
+	}
 }
 
 func (p keyspacePorts) flags(node uint64) (flags []string) {

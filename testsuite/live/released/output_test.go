@@ -106,7 +106,7 @@ func TestReleasedOutputStays(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
 	var metrics []string
-	keyspaces := shardedSet.keyspacePorts(t)
+	keyspaces := shardedSet.keyspacePorts(t, dir)
 	for _, id := range c.Ids() {
 		address := testport.Address(t)
 		metrics = append(metrics, address)

@@ -31,7 +31,7 @@ type site struct {
 // newSite prepares a cluster like that of the set, and starts nothing.
 func (s set) newSite(t *testing.T, binary, dir string, nodes int) *site {
 	t.Helper()
-	c := &site{binary: binary, dir: dir, keyspaces: s.keyspacePorts(t)}
+	c := &site{binary: binary, dir: dir, keyspaces: s.keyspacePorts(t, dir)}
 	cfg := live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: nodes, Partitions: s.partitions, Flags: s.flags}
 	if s.secure {
 		c.operator = c.path("certs/operator")

@@ -122,7 +122,7 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	dir := t.TempDir()
 	want := s.unpack(t, dir)
 	m := &mixed{set: s, programs: map[uint64]string{1: old, 2: old, 3: old}}
-	keyspaces := s.keyspacePorts(t)
+	keyspaces := s.keyspacePorts(t, dir)
 	hasNewLevel := s.commit != newestRelease || feature.MaxLevel > newestLevel
 	var err error
 	m.Cluster, err = live.NewCluster(live.ClusterConfig{
