@@ -32,6 +32,8 @@ type Options struct {
 	Runs int
 	// Time bounds the search; 0 is no bound.
 	Time time.Duration
+	// Interrupt ends the search when it is closed, as a bound does. It may be nil.
+	Interrupt <-chan struct{}
 	// Workers is the number of concurrent executions, at least 1.
 	Workers int
 	// Progress is called for each edit that was kept; may be nil.
@@ -79,11 +81,14 @@ type Report struct {
 	// Runs is the number of executions.
 	Runs int           `json:"runs"`
 	Took time.Duration `json:"took_ns"`
-	// Bound is the bound that ended the search, "runs" or "time", or "".
+	// Bound is the bound that ended the search, "runs", "time" or Interrupted, or "".
 	Bound string `json:"bound,omitempty"`
 	// Plan is the smallest plan that was found.
 	Plan *plan.Plan `json:"-"`
 }
+
+// Interrupted is the Bound of a search that Options.Interrupt has ended.
+const Interrupted = "interrupt"
 
 // ErrPasses: the plan does not fail, so it cannot be shrunk.
 var ErrPasses = errors.New("the plan does not fail any more: the code has changed since, or the bug is in another build of the program")
@@ -250,6 +255,12 @@ func (s *search) first(ps *pass, from, chunk int) (next int, ok bool) {
 // one. Executions beyond the first success do not count, so that the number of workers changes
 // nothing.
 func (s *search) window(ps *pass, from, chunk int) (list []candidate, next int) {
+	select {
+	case <-s.o.Interrupt:
+		s.bound = Interrupted
+		return nil, from
+	default:
+	}
 	left := s.o.Runs - s.runs
 	switch {
 	case left <= 0:

@@ -160,6 +160,23 @@ func TestTheLimitOfTimeIsKept(t *testing.T) {
 	}
 }
 
+func TestAnInterruptKeepsTheSmallestPlanSoFar(t *testing.T) {
+	for p, kind := range failing(t) {
+		interrupt := make(chan struct{})
+		var kept *plan.Plan
+		r := minimize(t, p, Options{
+			Probe: pretended(kind), Runs: 1000, Interrupt: interrupt,
+			Progress: func(_ string, smaller *plan.Plan, _ int) {
+				kept = smaller
+				close(interrupt)
+			},
+		})
+		require.Equal(t, Interrupted, r.Bound)
+		require.Same(t, kept, r.Plan)
+		return
+	}
+}
+
 // Goal: a plan that passes, or is not deterministic, is not shrunk. Method: such probes.
 func TestPlansThatPassOrWaverAreRefused(t *testing.T) {
 	p := plan.Draw(1)

@@ -41,7 +41,7 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 		Short: "Minimize a failing run and explain it",
 		Long: "Remove everything that the violation does not need from the plan of a run directory (or from a plan.json): faults,\n" +
 			"operations, clients, nodes, partitions, delays and time. The result is a directory with a plan that has the same\n" +
-			"violation, an explanation as text and as a diagram, and a Go test.\n\n" +
+			"violation, an explanation as text and as a diagram, and a Go test. Ctrl-C saves the smallest plan so far.\n\n" +
 			"An in-process run with a schedule is shrunk with real servers. That requires the source tree and the Go toolchain,\n" +
 			"and takes seconds for each plan, so raise --time. The result has the plan, the logs and the report.\n\n" +
 			"With --mutant, a simulator with that planted bug runs seeds, and shrinks the first run that fails, or RUN. This\n" +
@@ -100,7 +100,7 @@ func (o *shrinkOptions) shrinkRun(ctx context.Context, streams *style.Streams, p
 	defer engine.close()
 	last := time.Now()
 	r, err := shrink.Minimize(p, shrink.Options{
-		Probe: engine.probe, Runs: o.runs, Time: o.time, Workers: o.workers,
+		Probe: engine.probe, Runs: o.runs, Time: o.time, Interrupt: ctx.Done(), Workers: o.workers,
 		Progress: func(pass string, p *plan.Plan, runs int) {
 			if now := time.Now(); now.Sub(last) > 2*time.Second {
 				last = now
@@ -108,6 +108,10 @@ func (o *shrinkOptions) shrinkRun(ctx context.Context, streams *style.Streams, p
 			}
 		},
 	})
+	if err != nil && ctx.Err() != nil {
+		// Ctrl-C also ends the process of a run, so the error says nothing about the plan.
+		return exit.ErrInterrupted
+	}
 	if errors.Is(err, shrink.ErrPasses) {
 		return exit.With(exit.Failure, fmt.Errorf("cannot shrink %s: %w", path, err),
 			"if the run has a planted bug, set --mutant; else find another seed with `holdfast sim run`")
@@ -157,7 +161,9 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 	streams.Data("  before  %s", r.Before)
 	streams.Data("  after   %s", r.After)
 	ended := ""
-	if r.Bound != "" {
+	if r.Bound == shrink.Interrupted {
+		ended = " (interrupted; it may shrink further)"
+	} else if r.Bound != "" {
 		ended = fmt.Sprintf(" (stopped by the limit on %s; it may shrink further)", r.Bound)
 	}
 	streams.Talk("%d runs in %s%s", r.Runs, style.Duration(r.Took), ended)

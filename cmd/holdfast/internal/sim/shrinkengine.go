@@ -36,6 +36,8 @@ func (o *shrinkOptions) engineOf(ctx context.Context, streams *style.Streams, p 
 		remove()
 		return nil, err
 	}
+	// An interrupted search still confirms and saves its result.
+	ctx = context.WithoutCancel(ctx)
 	save := func(r *shrink.Report, dir string) error {
 		dir, err := filepath.Abs(dir)
 		if err != nil {
