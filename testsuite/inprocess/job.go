@@ -32,7 +32,10 @@ func PlanOf(job subprocess.Job) *plan.Plan {
 // the job's schedule, if it has one.
 func ExecuteJob(t *testing.T, job subprocess.Job) (*subprocess.Outcome, error) {
 	r := Execute(t, PlanOf(job), Options{})
-	outcome := &subprocess.Outcome{Plan: r.Plan, Verdict: r.Verdict, Took: r.Took, Calls: r.Calls, Hash: r.hash()}
+	outcome := &subprocess.Outcome{Plan: r.Plan, Verdict: r.Verdict, Took: r.Took, Calls: r.Calls}
+	if job.Schedule != 0 {
+		outcome.Hash = r.hash()
+	}
 	if job.Dir == "" || run.Sound(&r.Verdict) {
 		return outcome, nil
 	}

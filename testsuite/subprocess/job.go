@@ -44,7 +44,7 @@ type Outcome struct {
 	// Calls is described at inprocess.Result.
 	Calls map[string]bool `json:"calls,omitempty"`
 	// Hash covers the order of the goroutines, the logs, the history and the counters. It is 0 for a
-	// run that has crashed.
+	// run that has crashed or has no schedule.
 	Hash uint64 `json:"hash"`
 	// Output and CPU are what the process has printed and used, if the job had one of its own.
 	Output string        `json:"-"`
