@@ -12,8 +12,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -35,6 +33,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 const (
@@ -60,11 +59,8 @@ func seeds(t *testing.T) (first, last uint64, long bool) {
 	if text == "" && testsize.AtLeast(testsize.Long) {
 		return 1, 10, true
 	}
-	from, to, _ := strings.Cut(cmp.Or(text, "1"), "-")
-	first, err := strconv.ParseUint(from, 10, 64)
-	require.NoError(t, err, "HOLDFAST_BADINPUT_SEEDS is a seed or a range, such as 1-100")
-	last, err = strconv.ParseUint(cmp.Or(to, from), 10, 64)
-	require.NoError(t, err, "HOLDFAST_BADINPUT_SEEDS is a seed or a range, such as 1-100")
+	first, last, err := schedule.ParseRange(cmp.Or(text, "1"))
+	require.NoError(t, err, "HOLDFAST_BADINPUT_SEEDS")
 	return first, last, text != ""
 }
 
