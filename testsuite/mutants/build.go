@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
@@ -22,9 +21,9 @@ const hunterPackage = "./testsuite/mutants/hunter"
 type Builder struct {
 	// root is the source tree; dir holds the overlay and the programs.
 	root, dir string
-	// files are the changed files, and overlay is their argument of the go command's -overlay flag.
-	files   map[string]string
-	overlay string
+	// files are the changed files, and compiler builds with them.
+	files    map[string]string
+	compiler overlay.Compiler
 	// broken has the error of each mutant that was left out because its edits do not apply.
 	broken map[string]error
 
@@ -52,7 +51,7 @@ func NewBuilder(root string, all []Mutant) (*Builder, error) {
 		return nil, err
 	}
 	b.files = o.Files()
-	if b.overlay, err = overlay.Write(b.dir, b.files); err != nil {
+	if b.compiler, err = overlay.NewCompiler(b.root, b.dir, b.files); err != nil {
 		b.Close()
 		return nil, err
 	}
@@ -78,16 +77,22 @@ func Environ(m *Mutant) []string {
 
 // Build builds the command in pkg with all bugs, and writes it to the file at program.
 func (b *Builder) Build(ctx context.Context, pkg, program string) error {
-	return b.build(ctx, pkg, program, "-overlay="+b.overlay)
+	return b.compiler.BuildCommand(ctx, pkg, program)
 }
 
-// build builds a command. Unlike `go build`, `go run` keeps the linked program in the build cache,
-// so a second build is immediate. With -exec=cp it copies the program instead of running it.
-func (b *Builder) build(ctx context.Context, pkg, program string, flags ...string) error {
-	if runtime.GOOS == "windows" {
-		return b.goCommand(ctx, pkg, "build", append(flags, "-o", program, pkg)...)
+// Compile checks that the edits of mutants apply, and compiles the packages that they edit.
+func (b *Builder) Compile(ctx context.Context, all []Mutant) error {
+	var packages []string
+	for i := range all {
+		if err := b.Check(&all[i]); err != nil {
+			return err
+		}
+		for _, e := range all[i].Edits {
+			packages = append(packages, "./"+e.Package)
+		}
 	}
-	return b.goCommand(ctx, pkg, "run", append(flags, "-exec=cp", pkg, program)...)
+	slices.Sort(packages)
+	return b.compiler.Compile(ctx, slices.Compact(packages))
 }
 
 // planted returns the command in a package, built with all bugs.
@@ -97,40 +102,42 @@ func (b *Builder) planted(ctx context.Context, pkg string) (string, error) {
 
 // cleanHunter returns the hunter that is built from the unchanged source.
 func (b *Builder) cleanHunter(ctx context.Context) (string, error) {
-	return b.once("clean hunter", func(program string) error { return b.build(ctx, hunterPackage, program) })
+	return b.once("clean hunter", func(program string) error {
+		return overlay.Compiler{Dir: b.root}.BuildCommand(ctx, hunterPackage, program)
+	})
 }
 
 // runner returns the program for in-process runs, built with all bugs.
 func (b *Builder) runner(ctx context.Context) (string, error) {
 	return b.once("runner", func(program string) error {
-		flags, err := b.scheduleFlags(ctx)
+		compiler, err := b.scheduleCompiler(ctx)
 		if err != nil {
 			return err
 		}
-		return b.build(ctx, subprocess.RunnerPackage, program, flags...)
+		return compiler.BuildCommand(ctx, subprocess.RunnerPackage, program)
 	})
 }
 
 // tests returns the test binary of a package with all bugs.
 func (b *Builder) tests(ctx context.Context, pkg string) (string, error) {
 	return b.once(pkg, func(program string) (err error) {
-		flags := []string{"-overlay=" + b.overlay}
+		compiler := b.compiler
 		if hasSchedules(pkg) {
-			if flags, err = b.scheduleFlags(ctx); err != nil {
+			if compiler, err = b.scheduleCompiler(ctx); err != nil {
 				return err
 			}
 		}
-		return b.goCommand(ctx, pkg, "test", append(flags, "-c", "-vet=off", "-o", program, pkg)...)
+		return compiler.BuildTests(ctx, pkg, program)
 	})
 }
 
-// scheduleFlags returns the flags for a program that has all bugs and can follow a schedule.
-func (b *Builder) scheduleFlags(ctx context.Context) ([]string, error) {
+// scheduleCompiler returns the compiler of programs that have all bugs and can follow a schedule.
+func (b *Builder) scheduleCompiler(ctx context.Context) (overlay.Compiler, error) {
 	dir, err := os.MkdirTemp(b.dir, "schedule-")
 	if err != nil {
-		return nil, err
+		return overlay.Compiler{}, err
 	}
-	return schedule.Flags(ctx, b.root, dir, b.files)
+	return schedule.NewCompiler(ctx, b.root, dir, b.files)
 }
 
 // once builds a program when it is first asked for, and returns its path.
@@ -144,18 +151,4 @@ func (b *Builder) once(name string, build func(program string) error) (string, e
 	}
 	b.mu.Unlock()
 	return result()
-}
-
-func (b *Builder) goCommand(ctx context.Context, pkg, verb string, args ...string) error {
-	// Linking is much faster without debug information.
-	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-ldflags=-s -w"}, args...)...)
-	cmd.Dir = b.root
-	out, err := cmd.CombinedOutput()
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		return fmt.Errorf("cannot build %s (an error in file.go[ID] is in the edits of that mutant): %w\n%s", pkg, err, out)
-	}
-	return nil
 }

@@ -33,7 +33,7 @@ func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant, number 
 	cmd.Env = append(Environ(m), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true")
 	cmd.Env = append(cmd.Env, "HOLDFAST_TESTS=full") // The default size skips or shortens some tests.
 	// A test that compiles code itself must compile it with the bugs.
-	cmd.Env = append(cmd.Env, "HOLDFAST_MUTANT_OVERLAY="+b.overlay)
+	cmd.Env = append(cmd.Env, "HOLDFAST_MUTANT_OVERLAY="+b.compiler.List)
 	if hasSchedules(test.Package) {
 		cmd.Env = append(cmd.Env, schedule.Setting(number))
 	}
@@ -41,6 +41,8 @@ func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant, number 
 	switch {
 	case ctx.Err() != nil:
 		return false, nil, ctx.Err()
+	case bytes.Contains(out, []byte(schedule.NotStarted)):
+		// The test has failed, but not because of the bug.
 	case bytes.Contains(out, []byte("--- FAIL")):
 		return true, out, nil
 	case err == nil && bytes.Contains(out, []byte("--- PASS")):

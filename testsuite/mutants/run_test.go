@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 // smallTree is a source tree that builds in a moment. Its hunter stops at the first seed for which
@@ -42,6 +43,8 @@ func TestRejection(t *testing.T) {
 func TestBlind(t *testing.T)   {}
 func TestBroken(t *testing.T)  { t.Fail() }
 func TestSkipped(t *testing.T) { t.Skip() }
+
+func TestNotStarted(t *testing.T) { t.Fatal("` + schedule.NotStarted + `") }
 `,
 	"testsuite/mutants/hunter/main.go": `package main
 
@@ -97,6 +100,7 @@ func smallCatalogue() []Mutant {
 	return []Mutant{
 		bySeeds("SLOW", "seed == 50 || seed == 666"), bySeeds("HARMLESS", "false"), moved,
 		byTest("TestSum"), byTest("TestBlind"), byTest("TestBroken"), byTest("TestSkipped"), byTest("TestMissing"),
+		byTest("TestNotStarted"),
 	}
 }
 
@@ -143,6 +147,7 @@ func TestEachResultIsReported(t *testing.T) {
 		"MOVED":       "mutant MOVED: edit 1: the old code does not occur in Sum: the old code is in Fails",
 		"TestBroken":  "fails without the planted bug too",
 		"TestSkipped": "neither passed nor failed", "TestMissing": "neither passed nor failed",
+		"TestNotStarted": "neither passed nor failed",
 	}
 	scores := newSmallBoard(t).score(t, &Options{Workers: 4})
 	require.Len(t, scores, len(want))
@@ -155,6 +160,18 @@ func TestEachResultIsReported(t *testing.T) {
 		}
 		require.Equal(t, id == "SLOW" || id == "TestSum", s.Found(), id)
 	}
+}
+
+func TestABugThatDoesNotApplyOrCompileIsNamed(t *testing.T) {
+	b := newSmallBoard(t)
+	require.NoError(t, b.Compile(t.Context(), b.all[:2]))
+	require.ErrorContains(t, b.Compile(t.Context(), b.all), "mutant MOVED")
+
+	b.all[0].Edits[0].New = "unknown"
+	misspelled, err := NewBuilder(b.root, b.all)
+	require.NoError(t, err)
+	defer misspelled.Close()
+	require.ErrorContains(t, misspelled.Compile(t.Context(), b.all[:2]), "store.go[SLOW]")
 }
 
 // Goal: a kept plan replaces the search while it exposes its mutant with any nearby seed; without

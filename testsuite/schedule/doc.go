@@ -2,7 +2,7 @@
 // files of Go's standard library for `go build -overlay`, and neither changes the Go installation
 // nor affects a program that is built without the overlay.
 //
-// A schedule is a positive number. In a process that was built with Flags and started with
+// A schedule is a positive number. In a process that was built by NewCompiler and started with
 // Environ, one goroutine of the bubble has the turn. When it blocks, the schedule chooses the next
 // one. The schedule also decides the cases of select statements, the order of maps and of
 // simultaneous timers, and the values of math/rand and crypto/rand.

@@ -6,28 +6,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 )
 
-// Flags writes the overlay to dir, which must be absolute, and returns the flags with which the go
-// command builds a program that can follow a schedule. The go command must run in root. more has
-// further files for the overlay, by their paths, and may be nil.
-func Flags(ctx context.Context, root, dir string, more map[string]string) ([]string, error) {
-	files, err := Files(ctx, root)
+// NewCompiler is like overlay.NewCompiler, for programs that can follow a schedule. more has
+// further files for the overlay, and may be nil.
+func NewCompiler(ctx context.Context, dir, scratch string, more map[string]string) (overlay.Compiler, error) {
+	files, err := Files(ctx, dir)
 	if err != nil {
-		return nil, err
+		return overlay.Compiler{}, err
 	}
 	for path, text := range more {
 		files[path] = text
 	}
-	list, err := overlay.Write(dir, files)
-	if err != nil {
-		return nil, err
-	}
-	return []string{"-overlay=" + list, "-tags=seeded"}, nil
+	compiler, err := overlay.NewCompiler(dir, scratch, files)
+	compiler.Tags = "seeded"
+	return compiler, err
 }
 
 // Files returns the edited and the added files of the Go installation that builds the module at
@@ -74,20 +70,4 @@ func apply(edits []edit, source string) (map[string]string, error) {
 		files[path] = strings.ReplaceAll(text, e.old, strings.ReplaceAll(e.new, "@", e.old))
 	}
 	return files, nil
-}
-
-// Build runs `go build` or `go test -c` in a directory with the overlay, and writes the program to
-// the given file, whose path must be absolute. The overlay is written beside it.
-func Build(ctx context.Context, dir, program string, verb []string, pkg string) error {
-	flags, err := Flags(ctx, dir, filepath.Dir(program), nil)
-	if err != nil {
-		return err
-	}
-	// Linking is much faster without debug information.
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(verb, flags, []string{"-ldflags=-s -w", "-o", program, pkg})...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s for a schedule: %w\n%s", pkg, err, out)
-	}
-	return nil
 }

@@ -14,6 +14,10 @@ const Variable = "HOLDFAST_SCHEDULE"
 // runtimeVariable has the schedule of one process. The edited runtime reads it.
 const runtimeVariable = "SEEDED_SCHEDULE"
 
+// NotStarted begins the message of a test that fails because the process for a schedule did not
+// start. Such a failure says nothing about the code under test.
+const NotStarted = "cannot start the test with a schedule"
+
 // Requested returns the schedules that Variable asks for, or none if it is not set.
 func Requested() ([]uint64, error) {
 	text := os.Getenv(Variable)

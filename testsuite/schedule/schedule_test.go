@@ -83,7 +83,9 @@ func TestAScheduleDecidesTheCourseOfABubble(t *testing.T) {
 		t.Skipf("set %s=1, as `make check` does, to test schedules", Variable)
 	}
 	program := filepath.Join(t.TempDir(), "tests.exe")
-	require.NoError(t, Build(t.Context(), ".", program, []string{"test", "-c", "-vet=off"}, "."))
+	compiler, err := NewCompiler(t.Context(), ".", t.TempDir(), nil)
+	require.NoError(t, err)
+	require.NoError(t, compiler.BuildTests(t.Context(), ".", program))
 	course := func(schedule uint64, gcPercent int) []string {
 		cmd := exec.CommandContext(t.Context(), program, "-test.run=^TestBubble$")
 		cmd.Env = slices.Concat(os.Environ(), Environ(schedule), []string{fmt.Sprint("GOGC=", gcPercent)})

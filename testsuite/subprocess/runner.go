@@ -32,7 +32,7 @@ const timeoutFlag = "-test.timeout=30m"
 
 // Runner executes jobs. It is safe for concurrent use.
 type Runner struct {
-	// Program is the absolute path of RunnerPackage, built with schedule.Flags.
+	// Program is the absolute path of RunnerPackage, built by schedule.NewCompiler.
 	Program string
 	// Env is added to the environment of each process.
 	Env []string
@@ -41,8 +41,12 @@ type Runner struct {
 // Build builds a runner from the module that contains the directory root. The caller must remove
 // dir, which must be absolute, when it no longer needs the runner.
 func Build(ctx context.Context, root, dir string) (*Runner, error) {
+	compiler, err := schedule.NewCompiler(ctx, root, dir, nil)
+	if err != nil {
+		return nil, err
+	}
 	program := filepath.Join(dir, "runner.exe") // Windows needs the suffix.
-	return &Runner{Program: program}, schedule.Build(ctx, root, program, []string{"build"}, RunnerPackage)
+	return &Runner{Program: program}, compiler.BuildCommand(ctx, RunnerPackage, program)
 }
 
 // Run executes a job, which must have a schedule. A panic that ends the process is a violation.

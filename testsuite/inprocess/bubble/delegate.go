@@ -44,7 +44,7 @@ func Delegate(t *testing.T) bool {
 	}
 	program, err := scheduledProgram()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%s: %v", schedule.NotStarted, err)
 	}
 	for _, number := range schedules {
 		runChild(t, program, number)
@@ -58,6 +58,9 @@ func runChild(t *testing.T, program string, number uint64) {
 	cmd := exec.CommandContext(t.Context(), program, childArguments(t)...)
 	cmd.Env = append(os.Environ(), schedule.Environ(number)...)
 	output, err := cmd.CombinedOutput()
+	if !bytes.Contains(output, []byte("=== RUN ")) {
+		t.Fatalf("%s: %v\n%s", schedule.NotStarted, err, output)
+	}
 	ended := func(result string) bool {
 		return bytes.Contains(output, fmt.Appendf(nil, "--- %s: %s (", result, t.Name()))
 	}
@@ -132,8 +135,12 @@ var scheduledProgram = sync.OnceValues(func() (program string, err error) {
 	if programDir, err = os.MkdirTemp("", "holdfast-schedule-"); err != nil {
 		return "", err
 	}
+	compiler, err := schedule.NewCompiler(context.Background(), ".", programDir, nil)
+	if err != nil {
+		return "", err
+	}
 	program = filepath.Join(programDir, "tests.exe") // Windows needs the suffix.
-	return program, schedule.Build(context.Background(), ".", program, []string{"test", "-c", "-vet=off"}, ".")
+	return program, compiler.BuildTests(context.Background(), ".", program)
 })
 
 // RemoveProgram removes the program that Delegate has built, if any.

@@ -2,13 +2,12 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
@@ -28,7 +27,12 @@ func run(args []string) error {
 	}
 	switch {
 	case len(args) == 1 && args[0] == "compile":
-		return compile(".", all)
+		b, err := mutants.NewBuilder(".", all)
+		if err != nil {
+			return err
+		}
+		defer b.Close()
+		return b.Compile(context.Background(), all)
 	case len(args) == 2 && args[0] == "changed":
 		ids, err := changed(".", args[1], all)
 		for _, id := range ids {
@@ -37,41 +41,6 @@ func run(args []string) error {
 		return err
 	}
 	return errors.New("the arguments must be `compile` or `changed BASE`")
-}
-
-// compile compiles the packages that the bugs edit. It uses the overlay of mutants.Builder, whose
-// programs therefore find these packages in Go's cache.
-func compile(root string, all []mutants.Mutant) error {
-	o, err := overlay.New(root)
-	if err != nil {
-		return err
-	}
-	var packages []string
-	for _, m := range all {
-		if err := o.Add(m.ID, m.Edits); err != nil {
-			return fmt.Errorf("mutant %s: %w", m.ID, err)
-		}
-		for _, e := range m.Edits {
-			packages = append(packages, "./"+e.Package)
-		}
-	}
-	slices.Sort(packages)
-
-	dir, err := os.MkdirTemp("", "holdfast-mutants-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	list, err := overlay.Write(dir, o.Files())
-	if err != nil {
-		return err
-	}
-	build := exec.Command("go", append([]string{"build", "-overlay=" + list}, slices.Compact(packages)...)...)
-	build.Dir = o.Root()
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("the planted bugs do not compile (an error in file.go[ID] is in the edits of that mutant): %w\n%s", err, out)
-	}
-	return nil
 }
 
 // changed returns the IDs of the bugs that differ between the source trees root and base.

@@ -33,7 +33,6 @@ func bugs() []mutants.Mutant {
 // tree writes a small source tree, in which the given files are added or replaced.
 func tree(t *testing.T, changes map[string]string) string {
 	texts := map[string]string{
-		"go.mod":                   "module example.com/tree\n\ngo 1.26\n",
 		"p/a.go":                   source(add + neg),
 		own + "catalogue/ADD.yaml": "id: ADD",
 		own + "plans/NEG.json":     "{}",
@@ -69,11 +68,4 @@ func TestOnlyBugsWhoseFunctionsOrFilesDifferAreSelected(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Equal(t, c.want, ids, name)
 	}
-}
-
-func TestABugThatDoesNotCompileIsNamed(t *testing.T) {
-	root, all := tree(t, nil), bugs()
-	require.NoError(t, compile(root, all))
-	all[1].Edits[0].New = "unknown"
-	require.ErrorContains(t, compile(root, all), "a.go[NEG]")
 }

@@ -1,10 +1,7 @@
 package overlay
 
 import (
-	"encoding/json"
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -87,25 +84,6 @@ func (o *Overlay) Files() map[string]string {
 		files[filepath.Join(pkg.dir, switchesFile)] = renderSwitches(pkg.name, slices.Compact(ids))
 	}
 	return files
-}
-
-// Write writes the contents of files to dir, which must be absolute, and returns the argument for
-// the go command's -overlay flag.
-func Write(dir string, files map[string]string) (string, error) {
-	replace := make(map[string]string)
-	for _, path := range slices.Sorted(maps.Keys(files)) {
-		copied := filepath.Join(dir, fmt.Sprintf("%d-%s", len(replace), filepath.Base(path)))
-		if err := os.WriteFile(copied, []byte(files[path]), 0o644); err != nil {
-			return "", err
-		}
-		replace[path] = copied
-	}
-	text, err := json.Marshal(struct{ Replace map[string]string }{replace})
-	if err != nil {
-		return "", err
-	}
-	list := filepath.Join(dir, "overlay.json")
-	return list, os.WriteFile(list, text, 0o644)
 }
 
 // switchName is the name of the variable that is true if a bug is on. The names of the bug's

@@ -63,15 +63,12 @@ func newTree(t *testing.T) *Overlay {
 }
 
 // goBuild builds the program of a tree with its overlay.
-func goBuild(t *testing.T, o *Overlay) (binary, output string, err error) {
+func goBuild(t *testing.T, o *Overlay) (binary string, err error) {
 	dir := t.TempDir()
-	list, err := Write(dir, o.Files())
+	compiler, err := NewCompiler(o.Root(), dir, o.Files())
 	require.NoError(t, err)
 	binary = filepath.Join(dir, "program.exe")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", list, "-o", binary, ".")
-	cmd.Dir = o.Root()
-	out, err := cmd.CombinedOutput()
-	return binary, string(out), err
+	return binary, compiler.BuildCommand(t.Context(), ".", binary)
 }
 
 // Goal: one program has all bugs; each switch turns on the edits of its bug and no others, and
@@ -105,8 +102,8 @@ func TestEachSwitchTurnsOnItsBug(t *testing.T) {
 		require.NoError(t, o.Add(bug.id, bug.edits))
 		want[bug.id] = bug.want
 	}
-	binary, output, err := goBuild(t, o)
-	require.NoError(t, err, output)
+	binary, err := goBuild(t, o)
+	require.NoError(t, err)
 	for id, text := range want {
 		cmd := exec.CommandContext(t.Context(), binary)
 		cmd.Env = append(os.Environ(), SwitchVariable+"="+id)
@@ -124,8 +121,8 @@ func TestCompileErrorsNameTheBug(t *testing.T) {
 	o := newTree(t)
 	require.NoError(t, o.Add("SUM-1", []Edit{{Package: "lib", Func: "Sum", Old: "+=", New: "-="}}))
 	require.NoError(t, o.Add("SUM-2", []Edit{{Package: "lib", Func: "Sum", Old: "return first", New: "return missing"}}))
-	_, output, err := goBuild(t, o)
-	require.Error(t, err)
-	require.Contains(t, output, "lib.go[SUM-2]:13: undefined: missing")
-	require.NotContains(t, output, "SUM-1")
+	_, err := goBuild(t, o)
+	require.ErrorContains(t, err, "lib.go[SUM-2]:13: undefined: missing")
+	require.ErrorContains(t, err, "is in the edits of that mutant")
+	require.NotContains(t, err.Error(), "SUM-1")
 }
