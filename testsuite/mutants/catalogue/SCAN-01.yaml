@@ -6,7 +6,6 @@ origin: external
 source: "supabase/storage#951"
 testbed: in-process
 oracles: [ledger, restart]
-plan: CMDS-11
 edits:
   - package: kv/client
     func: Client.Scan
