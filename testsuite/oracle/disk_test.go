@@ -3,6 +3,7 @@ package oracle_test
 import (
 	"testing"
 
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/stretchr/testify/require"
@@ -109,4 +110,19 @@ func TestAcknowledgedEntriesSurvive(t *testing.T) {
 	require.Equal(t, "recovery/log-differs", restart(logOf(0, 1, 1, 2, 2)))
 	o.Forget(a)
 	require.Equal(t, "", restart(logOf(0)))
+}
+
+// Goal: the snapshot of a later leader may replace even the last acknowledged entry, and must then
+// survive in its place.
+func TestASnapshotReplacesTheEntryAtItsIndex(t *testing.T) {
+	o := oracle.NewRecovery()
+	o.PromiseEntries(a, 3, 2, 3)
+	restart := func(log oracle.View) *verdict.Violation {
+		return o.ObserveRestart(a, oracle.Recovered{Term: 9, Log: log})
+	}
+	red(t, "recovery/dropped-promised", a, o.ObserveConflictingSnapshot(a, 3, 2, 2))
+	green(t, o.ObserveConflictingSnapshot(a, 5, 2, 4))
+	green(t, restart(logOf(0, 1, 4)))
+	red(t, "recovery/log-differs", a, restart(logOf(0, 1, 3)))
+	red(t, "recovery/log-shorter", a, restart(logOf(0, 1)))
 }

@@ -74,6 +74,18 @@ func (o *Recovery) PromiseEntries(r Replica, leaderTerm, index, entryTerm uint64
 // releases the replica from what it acknowledged to an earlier leader; within one term no
 // acknowledged entry may be dropped.
 func (o *Recovery) ObserveTruncate(r Replica, leaderTerm, from, prevTerm uint64) *verdict.Violation {
+	return o.replace(r, leaderTerm, from, from-1, prevTerm)
+}
+
+// ObserveConflictingSnapshot is like ObserveTruncate, for a snapshot whose last entry has another
+// term than the replica's entry at that index. The snapshot replaces that entry too.
+func (o *Recovery) ObserveConflictingSnapshot(r Replica, leaderTerm, index, term uint64) *verdict.Violation {
+	return o.replace(r, leaderTerm, index, index, term)
+}
+
+// replace records that a replica has dropped its entries from an index on, and where its log now
+// ends.
+func (o *Recovery) replace(r Replica, leaderTerm, from, last, lastTerm uint64) *verdict.Violation {
 	p := o.of(r)
 	if from > p.index {
 		return nil
@@ -85,7 +97,7 @@ func (o *Recovery) ObserveTruncate(r Replica, leaderTerm, from, prevTerm uint64)
 	}
 	// The remaining entries have passed this leader's consistency check, so they count as
 	// acknowledged to this leader. Delayed acknowledgements to earlier leaders no longer count.
-	p.leaderTerm, p.index, p.entryTerm = leaderTerm, from-1, prevTerm
+	p.leaderTerm, p.index, p.entryTerm = leaderTerm, last, lastTerm
 	return nil
 }
 

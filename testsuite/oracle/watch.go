@@ -23,6 +23,14 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	w.committed = w.base // its committed entries are reported in its first turn, in case no other replica did
 	w.applied, _ = rep.Applied()
 	w.baseTerm, _ = core.TermAt(w.base)
+	// A job may have installed a snapshot or applied entries, although the crash came before its
+	// completion.
+	mark, installs := rep.SnapshotReceiver().Installed()
+	w.installs = installs
+	installedUnseen := mark.Index > o.machine.Applied(r)
+	if before := o.nodes[m.Number]; installedUnseen && before != nil && of(before.replica) == r {
+		o.observeConflict(before, core.Term(), mark)
+	}
 	o.nodes[m.Number] = w
 	o.appendOnly.ObserveFollower(r)
 	o.Check(o.recovery.ObserveRestart(r, Recovered{
@@ -33,11 +41,7 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	o.arrival(m, rep.ID())
 	o.baseConfig(w, core)
 	o.readLog(w, core.Durable()) // a message in the same turn may have brought more already
-	// A job may have installed a snapshot or applied entries, although the crash came before its
-	// completion.
-	mark, installs := rep.SnapshotReceiver().Installed()
-	w.installs = installs
-	if mark.Index > o.machine.Applied(r) {
+	if installedUnseen {
 		o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
 	}
 	for i := o.machine.Applied(r); i < w.applied; i++ {
@@ -222,14 +226,19 @@ func (o *groupWatch) observeInstall(w *watched, core *raft.Raft) {
 	r := of(w.replica)
 	o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
 	w.applied, w.committed = max(w.applied, mark.Index), max(w.committed, mark.Index)
+	o.observeConflict(w, core.Term(), mark)
 	if w.termAt(mark.Index) != mark.Term || mark.Index > w.last() {
-		if mark.Index < w.last() {
-			o.Check(o.recovery.ObserveTruncate(r, core.Term(), mark.Index+1, mark.Term))
-		}
 		w.log, w.base, w.baseTerm = w.log[:0], mark.Index, mark.Term
 		o.baseConfig(w, core)
 	}
 	o.Check(o.configs.ObserveInstalled(r, mark.Index, decode(mark.Config)))
+}
+
+// observeConflict releases a replica from the entries that an installed snapshot contradicts.
+func (o *groupWatch) observeConflict(w *watched, leaderTerm uint64, mark raft.Mark) {
+	if mark.Index <= w.last() && w.termAt(mark.Index) != mark.Term {
+		o.Check(o.recovery.ObserveConflictingSnapshot(of(w.replica), leaderTerm, mark.Index, mark.Term))
+	}
 }
 
 // observeLog finds the entries that this turn truncated and appended.
