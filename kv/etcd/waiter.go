@@ -52,22 +52,29 @@ func (w *waiter) acquire(ctx context.Context, size int) (revision int64, err err
 	}
 	defer release()
 
+	revision, abandoned, err := w.contend(ctx, check)
+	if abandoned {
+		w.cleanUp()
+	}
+	return revision, err
+}
+
+// contend is the part of acquire that has watches. They end before the clean-up, which never ends
+// on a node that was removed from its cluster. abandoned reports whether the key must be deleted.
+func (w *waiter) contend(ctx context.Context, check permissions) (revision int64, abandoned bool, err error) {
 	// As in etcd, only streams end for lack of a leader. jetcd asks for that in every call of Lock.
 	ctx, f := w.openFollower(metadata.NewIncomingContext(ctx, nil), check)
 	defer f.close()
 	// The put outlasts a cancellation, because it can only be undone if its outcome is known.
 	_, err = w.lobby.throttled(ctx, func() (reply, error) { return reply{}, w.enqueue(context.WithoutCancel(ctx)) })
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	revision, err = w.await(ctx, f)
 	if err == nil && ctx.Err() == nil { // A client that has just left would never unlock.
-		return revision, nil
+		return revision, false, nil
 	}
-	if w.unheld && err != w.errGone {
-		w.cleanUp()
-	}
-	return 0, streamError(ctx, err)
+	return 0, w.unheld && err != w.errGone, streamError(ctx, err)
 }
 
 // enqueue writes the key. One that exists keeps its place.

@@ -207,6 +207,22 @@ func TestEtcdLockOutlastsAnOutage(t *testing.T) {
 	})
 }
 
+// Goal: a canceled call releases its watches, even if its key cannot be deleted for a long time.
+func TestEtcdLockHoldsNoWatchesDuringItsCleanUp(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := etcdCluster(t, 3)
+		l := locker{c.etcdClient(1, "a", nil), t}
+		require.NoError(t, l.lock(1).result())
+		waiting := l.lock(2)
+		require.Positive(t, c.servers[1].etcd.HeldBytes())
+		c.kill(2)
+		c.kill(3)
+		waiting.cancel()
+		time.Sleep(time.Minute)
+		require.Zero(t, c.servers[1].etcd.HeldBytes())
+	})
+}
+
 // GATE-8: a restore and a drop change keys without events.
 func TestEtcdLockNoticesARestoreAndADrop(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
