@@ -25,6 +25,8 @@ var (
 
 	// logged matches the start of a message of t.Log or t.Skip.
 	logged = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: (.*)`)
+	// crashed matches the last output of a test program that the runtime has ended.
+	crashed = regexp.MustCompile(`(?ms)^ *--- (?:PASS|SKIP): .*?^((?:panic|fatal error): .*)`)
 )
 
 func main() {
@@ -116,6 +118,11 @@ func (p *printer) handle(e event) {
 	case "pass":
 	default:
 		return
+	}
+	// The go command gives a timeout or a crash to the test that has printed last, even if that one
+	// has ended.
+	if crash := crashed.FindSubmatch(held[e.Test]); crash != nil && e.Action != "fail" {
+		p.print(string(crash[1]))
 	}
 	delete(held, e.Test)
 }

@@ -28,11 +28,27 @@ func TestLarge(t *testing.T)   { t.Skip("takes many minutes: make explore") }
 func TestExits(t *testing.T)   { t.Log("last words"); os.Exit(3) }
 `
 
-// events returns what the real `go test -json` prints for sample and for a package with an error.
+// crashing panics outside any test, right after the result of one that has passed.
+const crashing = `package crashing
+
+import "testing"
+
+func TestCrashes(t *testing.T) {
+	t.Run("passes", func(t *testing.T) { t.Parallel() })
+	t.Cleanup(func() {
+		go panic("after a result")
+		select {}
+	})
+}
+`
+
+// events returns what the real `go test -json` prints for the samples and for a package with an
+// error.
 func events(t *testing.T) []byte {
 	dir := t.TempDir()
 	for name, content := range map[string]string{
 		"go.mod": "module example.com/sample\n", "sample_test.go": sample, "broken/a_test.go": "package broken\nvar _ = nothing\n",
+		"crashing/a_test.go": crashing,
 	} {
 		file := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
@@ -68,6 +84,7 @@ missing: there is no Chromium: install one (sample.TestBrowser)
 		}
 		for _, want := range []string{
 			"loud", "--- FAIL: TestFails/inner", "last words", "FAIL\texample.com/sample\t", "undefined: nothing", "not JSON", wantSkips,
+			"panic: after a result",
 		} {
 			if n := strings.Count(out.String(), want); n != 1 {
 				t.Errorf("verbose=%t: %q occurs %d times in\n%s", verbose, want, n, &out)
