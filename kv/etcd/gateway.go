@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -87,8 +88,12 @@ func (sp *space) serveJSON(m *method, w http.ResponseWriter, r *http.Request) {
 			x.beginStream()
 		}
 	}
-	if err != nil {
-		x.fail(err, m.stream != nil)
+	if err == nil {
+		return
+	}
+	x.fail(err, m.stream != nil)
+	if m.stream == nil && r.ProtoMajor == 1 {
+		x.skipRequest()
 	}
 }
 
@@ -247,6 +252,20 @@ func (x *jsonExchange) closeIfUnread() {
 	}
 }
 
+// skipRequest sends a complete response, and then discards the rest of the request, until the read
+// timeout of the port. Closing a connection with unread input resets it, so a client that is still
+// sending would not get the response.
+func (x *jsonExchange) skipRequest() {
+	if x.complete.Load() {
+		return
+	}
+	x.held.Resize(0)
+	// An error means that the client is gone or too slow.
+	if x.control.EnableFullDuplex() == nil && x.control.Flush() == nil {
+		_, _ = io.Copy(io.Discard, x.body)
+	}
+}
+
 // fail ends the response with an error. Clients read its text from "message" or, if they were
 // written for etcd 3.5, from "error".
 func (x *jsonExchange) fail(err error, stream bool) {
@@ -260,6 +279,7 @@ func (x *jsonExchange) fail(err error, stream bool) {
 		return
 	}
 	x.closeIfUnread()
+	x.w.Header().Set("Content-Length", strconv.Itoa(len(text))) // The client need not wait for skipRequest.
 	writeJSON(x.w, httpStatusOf(err), text)
 }
 

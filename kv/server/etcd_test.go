@@ -1,10 +1,12 @@
 package server
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -164,10 +166,7 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 		requireStatus(t, call(etcdtest.Put, putRequest(strings.Repeat("k", keyspace.MaxKey+1), "")), codes.InvalidArgument, "4096 bytes")
 		for _, size := range []int{keyspace.DefaultRequest, 5 << 20} {
 			err := call(etcdtest.Put, putRequest("k", strings.Repeat("v", size)))
-			// An HTTP server may close the connection of a client that is still sending.
-			if !json || size == keyspace.DefaultRequest || status.Code(err) != codes.Unavailable {
-				requireStatus(t, err, codes.InvalidArgument, "etcdserver: request is too large")
-			}
+			requireStatus(t, err, codes.InvalidArgument, "etcdserver: request is too large")
 		}
 		require.NoError(t, call(etcdtest.Txn, nested(15)))
 		require.Equal(t, codes.InvalidArgument, status.Code(call(etcdtest.Txn, nested(16))))
@@ -198,6 +197,24 @@ func TestEtcdRejectsBadInput(t *testing.T) {
 	largest.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), make([]byte, 100)))
 	a.JSON = false
 	etcdPut(t, a, largest)
+}
+
+// Goal: a client that is still sending gets its error at once, and no reset of its connection.
+// Method: the rest of the body is more than the buffers of a connection hold.
+func TestEtcdErrorsReachAClientThatIsStillSending(t *testing.T) {
+	t.Parallel()
+	c := etcdCluster(t, 1)
+	rest := make([]byte, 32<<20)
+	for _, header := range []string{"Connection: close", "Connection: keep-alive"} {
+		conn := must(net.Dial("tcp", c.servers[1].EtcdAddr("a")))
+		defer conn.Close()
+		must(fmt.Fprintf(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: a\r\n%s\r\nContent-Length: %d\r\n\r\n?", header, 1+len(rest)))
+		resp := must(http.ReadResponse(bufio.NewReader(conn), nil))
+		require.Equal(t, http.StatusBadRequest, resp.StatusCode, header)
+		require.Contains(t, string(must(io.ReadAll(resp.Body))), "invalid character", header)
+		_, err := conn.Write(rest)
+		require.NoError(t, err, header)
+	}
 }
 
 // Goal: a range of many pages is complete, in one response and as a stream, and a watch that does
