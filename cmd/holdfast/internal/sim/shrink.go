@@ -41,7 +41,8 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 		Short: "Minimize a failing run and explain it",
 		Long: "Remove everything that the violation does not need from the plan of a run directory (or from a plan.json): faults,\n" +
 			"operations, clients, nodes, partitions, delays and time. The result is a directory with a plan that has the same\n" +
-			"violation, an explanation as text and as a diagram, and a Go test. Ctrl-C saves the smallest plan so far.\n\n" +
+			"violation, an explanation as text and as a diagram, and a Go test. Without --mutant, Ctrl-C saves the smallest\n" +
+			"plan so far.\n\n" +
 			"An in-process run with a schedule is shrunk with real servers. That requires the source tree and the Go toolchain,\n" +
 			"and takes seconds for each plan, so raise --time. The result has the plan, the logs and the report.\n\n" +
 			"With --mutant, a simulator with that planted bug runs seeds, and shrinks the first run that fails, or RUN. This\n" +
