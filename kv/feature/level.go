@@ -29,6 +29,8 @@ const (
 	// LevelQuotas gives a keyspace a quota and a retention time for its history. It also keeps
 	// deleted keys apart from the others, and lets a watch start right after a drop.
 	LevelQuotas = 9
+	// LevelReplacement lets a keyspace keep its contents until those that replace them are complete.
+	LevelReplacement = 10
 	// MaxLevel is the highest level that this program supports.
-	MaxLevel = LevelQuotas
+	MaxLevel = LevelReplacement
 )
