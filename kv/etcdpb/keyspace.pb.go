@@ -148,9 +148,12 @@ const (
 	Load_ADD Load_Step = 0
 	// BEGIN requires that the keyspace has no keys and no leases, or that its load is unfinished.
 	Load_BEGIN Load_Step = 1
-	// REPLACE begins whatever the keyspace has.
+	// REPLACE begins whatever the keyspace has. From feature level 10 on, a keyspace with keys or
+	// leases keeps serving them until FINISH, and the load is called a replacement.
 	Load_REPLACE Load_Step = 2
 	Load_FINISH  Load_Step = 3
+	// CANCEL discards a replacement. It changes nothing in any other load.
+	Load_CANCEL Load_Step = 4
 )
 
 // Enum value maps for Load_Step.
@@ -160,12 +163,14 @@ var (
 		1: "BEGIN",
 		2: "REPLACE",
 		3: "FINISH",
+		4: "CANCEL",
 	}
 	Load_Step_value = map[string]int32{
 		"ADD":     0,
 		"BEGIN":   1,
 		"REPLACE": 2,
 		"FINISH":  3,
+		"CANCEL":  4,
 	}
 )
 
@@ -319,7 +324,7 @@ func (x *Command) GetRetentionMs() int64 {
 }
 
 // Load is a step in filling a keyspace from a backup or from a dump of etcd. The keyspace serves no
-// clients from the first step to the last.
+// clients from the first step to the last, unless the load is a replacement.
 type Load struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is the same in all steps of a load, and is not 0.
@@ -714,9 +719,12 @@ type Reply struct {
 	Events []*Event  `protobuf:"bytes,6,rep,name=events,proto3" json:"events,omitempty"`
 	Next   *Position `protobuf:"bytes,7,opt,name=next,proto3" json:"next,omitempty"`
 	// leases is the result of grant, renew, lease and leases.
-	Leases        []*LeaseResponse `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
-	Members       []*Member        `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`
-	Summaries     []*Summary       `protobuf:"bytes,10,rep,name=summaries,proto3" json:"summaries,omitempty"`
+	Leases    []*LeaseResponse `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
+	Members   []*Member        `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`
+	Summaries []*Summary       `protobuf:"bytes,10,rep,name=summaries,proto3" json:"summaries,omitempty"`
+	// began, for changes and summary, is the revision of the last drop, load or restore, or 0. Those
+	// below feature level 10 do not count.
+	Began         int64 `protobuf:"varint,20,opt,name=began,proto3" json:"began,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -821,6 +829,13 @@ func (x *Reply) GetSummaries() []*Summary {
 	return nil
 }
 
+func (x *Reply) GetBegan() int64 {
+	if x != nil {
+		return x.Began
+	}
+	return 0
+}
+
 // Summary describes a keyspace.
 type Summary struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -839,9 +854,12 @@ type Summary struct {
 	Quota       int64 `protobuf:"varint,9,opt,name=quota,proto3" json:"quota,omitempty"`
 	RetentionMs int64 `protobuf:"varint,10,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
 	// full is set while the keyspace rejects growth because of its quota.
-	Full          bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Full bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
+	// replacing is set while a replacement is unfinished, and replacement_bytes is its size so far.
+	Replacing        bool  `protobuf:"varint,12,opt,name=replacing,proto3" json:"replacing,omitempty"`
+	ReplacementBytes int64 `protobuf:"varint,13,opt,name=replacement_bytes,json=replacementBytes,proto3" json:"replacement_bytes,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Summary) Reset() {
@@ -949,6 +967,20 @@ func (x *Summary) GetFull() bool {
 		return x.Full
 	}
 	return false
+}
+
+func (x *Summary) GetReplacing() bool {
+	if x != nil {
+		return x.Replacing
+	}
+	return false
+}
+
+func (x *Summary) GetReplacementBytes() int64 {
+	if x != nil {
+		return x.ReplacementBytes
+	}
+	return 0
 }
 
 // Announcements is the stored list of the nodes that serve a keyspace.
@@ -1067,17 +1099,19 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\fretention_ms\x18\n" +
 	" \x01(\x03H\x01R\vretentionMs\x88\x01\x01B\b\n" +
 	"\x06_quotaB\x0f\n" +
-	"\r_retention_ms\"\xaa\x01\n" +
+	"\r_retention_ms\"\xb6\x01\n" +
 	"\x04Load\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12,\n" +
 	"\x04step\x18\x02 \x01(\x0e2\x18.holdfast.etcd.Load.StepR\x04step\x12/\n" +
-	"\arecords\x18\x03 \x03(\v2\x15.holdfast.etcd.RecordR\arecords\"3\n" +
+	"\arecords\x18\x03 \x03(\v2\x15.holdfast.etcd.RecordR\arecords\"?\n" +
 	"\x04Step\x12\a\n" +
 	"\x03ADD\x10\x00\x12\t\n" +
 	"\x05BEGIN\x10\x01\x12\v\n" +
 	"\aREPLACE\x10\x02\x12\n" +
 	"\n" +
-	"\x06FINISH\x10\x03\"\x96\x02\n" +
+	"\x06FINISH\x10\x03\x12\n" +
+	"\n" +
+	"\x06CANCEL\x10\x04\"\x96\x02\n" +
 	"\x06Record\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x126\n" +
 	"\x05lease\x18\x02 \x01(\v2 .holdfast.etcd.LeaseGrantRequestR\x05lease\x12'\n" +
@@ -1103,7 +1137,7 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\v2\x17.holdfast.etcd.PositionR\x04from\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x03 \x01(\fR\brangeEnd\x12\x17\n" +
-	"\aprev_kv\x18\x04 \x01(\bR\x06prevKv\"\xb1\x03\n" +
+	"\aprev_kv\x18\x04 \x01(\bR\x06prevKv\"\xc7\x03\n" +
 	"\x05Reply\x120\n" +
 	"\afailure\x18\x01 \x01(\x0e2\x16.holdfast.etcd.FailureR\afailure\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1c\n" +
@@ -1115,7 +1149,8 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x06leases\x18\b \x03(\v2\x1c.holdfast.etcd.LeaseResponseR\x06leases\x12/\n" +
 	"\amembers\x18\t \x03(\v2\x15.holdfast.etcd.MemberR\amembers\x124\n" +
 	"\tsummaries\x18\n" +
-	" \x03(\v2\x16.holdfast.etcd.SummaryR\tsummaries\"\xa5\x02\n" +
+	" \x03(\v2\x16.holdfast.etcd.SummaryR\tsummaries\x12\x14\n" +
+	"\x05began\x18\x14 \x01(\x03R\x05began\"\xf0\x02\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1c\n" +
@@ -1128,7 +1163,9 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x05quota\x18\t \x01(\x03R\x05quota\x12!\n" +
 	"\fretention_ms\x18\n" +
 	" \x01(\x03R\vretentionMs\x12\x12\n" +
-	"\x04full\x18\v \x01(\bR\x04full\"\x9f\x01\n" +
+	"\x04full\x18\v \x01(\bR\x04full\x12\x1c\n" +
+	"\treplacing\x18\f \x01(\bR\treplacing\x12+\n" +
+	"\x11replacement_bytes\x18\r \x01(\x03R\x10replacementBytes\"\x9f\x01\n" +
 	"\rAnnouncements\x12;\n" +
 	"\x03all\x18\x01 \x03(\v2).holdfast.etcd.Announcements.AnnouncementR\x03all\x1aQ\n" +
 	"\fAnnouncement\x12-\n" +

@@ -25,6 +25,11 @@
 // created or deleted, and carries a census to another revision. Both are only kept in memory, and
 // start empty after a restart or a Raft snapshot.
 //
+// # Replacements
+//
+// A keyspace has two sides in the engine, and uses one. A load that replaces its contents fills the
+// other side while clients go on. Its last step switches sides, and deletes the old one.
+//
 // # Upgrades
 //
 // A keyspace is upgraded when its partition reaches feature.LevelQuotas. Until then it writes
@@ -60,4 +65,6 @@
 //	ETCD-13 A cached record equals that of the engine, or the write that the batch is about to make.
 //	ETCD-14 All pages of a range are read at one revision, from replicas that have applied at least
 //	        as much as the one that has served the first page.
+//	ETCD-15 From feature.LevelReplacement on, a load changes nothing that clients can see in a
+//	        keyspace with keys or leases, until its last step replaces all of them.
 package keyspace

@@ -43,6 +43,16 @@ func (s *Set) Names() (names []string) {
 	return names
 }
 
+// Loading returns the keyspaces that Names leaves out because they are being loaded.
+func (s *Set) Loading() (names []string) {
+	for _, k := range s.all {
+		if k.load != 0 {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
 // Export reads a page of the current keys and leases of the named keyspaces from an engine
 // snapshot. after is the last key of the previous page. The page ends at limit entries, or once
 // they have maxBytes. It may be short, or even empty, only if more is false.
@@ -56,11 +66,14 @@ func Export(snapshot env.Reader, prefix []byte, names []string, after []byte, li
 		} else if name == afterName {
 			from = afterKey + "\x00"
 		}
-		k := set.newSpace(name)
+		k, err := set.readSpace(name)
+		if err != nil {
+			return nil, false, err
+		}
 		var records []*etcdpb.Record
 		var heads []keyHead
 		first := len(page)
-		err := k.scan(from, kindChange, func(key string, value []byte) (bool, error) {
+		err = k.scan(from, kindChange, func(key string, value []byte) (bool, error) {
 			r, h, err := exportedRecord(key, value)
 			if r == nil || err != nil {
 				return true, err

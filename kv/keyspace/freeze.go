@@ -9,6 +9,7 @@ func (s *Set) Freeze(name []byte, blockKeys int) *Set {
 	k, _, _ := s.find(name)
 	frozen := &Set{Limits: s.Limits, prefix: s.prefix}
 	copied := frozen.newSpace(k.name)
+	copied.prefix = k.prefix
 	copied.state = k.state
 	copied.cache = k.cache.frozen()
 	copied.churn = k.churn

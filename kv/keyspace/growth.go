@@ -21,7 +21,7 @@ func NeedsSpace(command []byte) (needs, loads bool) {
 		return false, false // Apply rejects it.
 	}
 	// The first step of a load counts too, because it empties a keyspace that could not be refilled.
-	loads = c.Load != nil && c.Load.Step != etcdpb.Load_FINISH
+	loads = c.Load != nil && c.Load.Step != etcdpb.Load_FINISH && c.Load.Step != etcdpb.Load_CANCEL
 	return loads || c.Grant != nil || opNeedsSpace(c.Op), loads
 }
 

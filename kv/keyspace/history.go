@@ -172,6 +172,9 @@ func (k *space) narrow(req *etcdpb.ChangesRequest, from, to position) (first, en
 // changedOnce reports whether the newest change of a key is its only one from a revision on. Any
 // other change has replaced a version, or has written one that was replaced.
 func (k *space) changedOnce(newest keyHead, from int64) (once bool, err error) {
+	if loaded, err := k.followsLoadedDeletion(newest, from); err != nil || loaded {
+		return false, err
+	}
 	once = true
 	err = k.scan(replacedKey(newest.key, from), replacedKey(newest.key, never), func(record string, value []byte) (bool, error) {
 		var old head

@@ -45,11 +45,15 @@ func (s *Set) Vacant() bool {
 	return !slices.ContainsFunc(s.all, func(k *space) bool { return !k.vacant() })
 }
 
+func malformedLoad(l *etcdpb.Load) bool {
+	return l.Id == 0 || l.Step != etcdpb.Load_ADD && len(l.Records) > 0
+}
+
 // applyLoad executes a step of a load. Each step may be repeated until the load has finished.
 func (k *space) applyLoad(l *etcdpb.Load, now Now, w Writer) error {
 	begins := l.Step == etcdpb.Load_BEGIN || l.Step == etcdpb.Load_REPLACE
 	switch {
-	case l.Id == 0, l.Step != etcdpb.Load_ADD && len(l.Records) > 0:
+	case malformedLoad(l):
 		return failure(etcdpb.Failure_MALFORMED)
 	case k.load == int64(l.Id):
 	case !begins:
@@ -154,53 +158,3 @@ func (k *space) loadDeletion(kv *etcdpb.KeyValue) error {
 
 // finishLoad opens the keyspace to clients, and starts the TTLs of its leases.
 func (k *space) finishLoad(now Now) { k.load, k.loaded, k.origin = 0, 0, k.timeOfRenewal(now) }
-
-// skipTo raises the revision, and compacts all older ones.
-func (k *space) skipTo(revision int64) {
-	k.revision, k.compacted, k.horizon, k.horizonAt = revision, revision, revision, never
-}
-
-const (
-	// epoch is 2026-01-01 in microseconds since 1970, and tick the time that counts as a revision.
-	epoch, tick = 1_767_225_600_000_000, 100
-	// gap is the least number of revisions that are skipped.
-	gap = 1_000_000_000
-)
-
-// Floor returns the revision at which a keyspace continues in a new cluster (ETCD-7). newest is its
-// highest known revision, and now the time in microseconds since 1970.
-//
-// The old cluster kept running after newest, and other clusters may have been started from the same
-// data. As in package versions, only the clock orders all of them. Revisions count it in coarser
-// units, and from a later date, so that they have at most 13 digits until the year 2057: Lua's JSON
-// encoder, which APISIX uses, keeps only 14. A busy keyspace can therefore outrun the clock. The
-// gap covers that, and the remainder keeps two restores of one backup apart.
-func Floor(newest int64, now uint64) int64 {
-	clock := int64((max(now, epoch) - epoch) / tick)
-	return max(clock, newest+gap+clock%gap)
-}
-
-func (s *Set) setFloor(floor int64, w Writer) {
-	s.floor = floor
-	w.Set(s.newSpace("").engineKey(kindState), appendNumbers(nil, []*int64{&s.floor}))
-}
-
-// Raise gives all keyspaces the revisions of a new cluster, including those that it has not seen
-// (ETCD-7). wall is as for Floor. It finishes the loads with the given ID.
-func (s *Set) Raise(wall, load uint64, now Now, w Writer) error {
-	s.setFloor(Floor(s.floor, wall), w)
-	for _, k := range s.all {
-		err := s.atomically(k, w, func() error {
-			k.skipTo(Floor(k.revision, wall))
-			if k.load != 0 && k.load == int64(load) {
-				k.finishLoad(now)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	s.updateDue()
-	return nil
-}

@@ -117,7 +117,7 @@ func TestRaiseFinishesTheLoadsOfARestore(t *testing.T) {
 	require.NoError(t, r.set.Raise(wall, 1, r.now, r.batch))
 	for _, name := range []string{"restored", "imported", "unknown"} {
 		s := summary(name)
-		require.Equal(t, []any{keyspace.Floor(5, wall), s.Revision, name == "imported"}, []any{s.Revision, s.Compacted, s.Loading}, name)
+		require.Equal(t, []any{r.set.Floor(5, wall), s.Revision, name == "imported"}, []any{s.Revision, s.Compacted, s.Loading}, name)
 		require.Len(t, fmt.Sprint(s.Revision), 13)
 	}
 	r.now.Lease += 10 * time.Second
@@ -136,7 +136,7 @@ func TestLoadedDeletionsAreWatchedAndSwept(t *testing.T) {
 	}
 	require.Zero(t, r.load("a", 1, etcdpb.Load_BEGIN))
 	for range 2 {
-		require.Zero(t, r.load("a", 1, etcdpb.Load_ADD, loadedKey("k", 0), deleted("gone", 5), deleted("k", 5), deleted("earlier", 4)))
+		require.Zero(t, r.load("a", 1, etcdpb.Load_ADD, loadedKey("k", 0), deleted("gone", 5), deleted("again", 5), deleted("k", 5), deleted("earlier", 4)))
 	}
 	require.Zero(t, r.load("a", 1, etcdpb.Load_FINISH))
 	settle := func() {
@@ -147,12 +147,14 @@ func TestLoadedDeletionsAreWatchedAndSwept(t *testing.T) {
 		}
 	}
 	settle()
-	for key, events := range map[string]int{"": 2, "gone": 1, "earlier": 0} {
+	for key, events := range map[string]int{"": 3, "gone": 1, "earlier": 0} {
 		changes := &etcdpb.ChangesRequest{Key: []byte(key), From: &etcdpb.Position{Revision: 5}}
 		encoded, _, err := r.set.Query([]byte("a"), r.encode(&etcdpb.Query{Changes: changes}), r.now)
 		require.Len(t, r.decode(encoded, err).Events, events, key)
 	}
-	r.command("a", &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("next")}}})
+	r.command("a", &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("again")}}})
+	again := &etcdpb.ChangesRequest{Key: []byte("again"), From: &etcdpb.Position{Revision: 5}}
+	require.Len(t, r.query(r.spaces[0], &etcdpb.Query{Changes: again}).Events, 2, "the key was deleted, and is put again")
 	r.command("a", &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: 6}})
 	settle()
 	require.Zero(t, r.set.Summaries()[0].HistoryBytes)

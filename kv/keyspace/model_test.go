@@ -1,6 +1,7 @@
 package keyspace_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
@@ -24,7 +26,7 @@ import (
 // Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and
 // sweeps leave no garbage (ETCD-1 to ETCD-4, ETCD-9 to ETCD-11). Method: random requests to two
 // keyspaces, one of whose names begins with the other. Some runs upgrade them, and some change
-// their settings.
+// their settings or replace their contents (ETCD-15).
 func TestKeyspacesFollowTheModel(t *testing.T) {
 	for seed := range testsize.Pick[uint64](20, 200, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -34,6 +36,13 @@ func TestKeyspacesFollowTheModel(t *testing.T) {
 			for i := range 400 {
 				if i == upgradeAt {
 					r.upgrade()
+				}
+				if i == upgradeAt+20 && seed%4 != 0 {
+					r.level = feature.LevelReplacement
+					r.set.Level = r.level
+				}
+				if r.level != 0 && r.IntN(8) == 0 {
+					r.stepReplacement(r.spaces[0])
 				}
 				if r.IntN(50) == 0 {
 					r.audit(r.spaces[0])
@@ -45,6 +54,7 @@ func TestKeyspacesFollowTheModel(t *testing.T) {
 					r.checkChanges(k)
 				}
 			}
+			r.advance(keyspace.AbandonAfter, 1)
 			for _, k := range r.spaces {
 				r.checkIdle(k)
 				r.checkSwept(k)
@@ -71,6 +81,11 @@ type modelRun struct {
 	countBytes int
 
 	upgraded, changesSettings bool
+	// level is the feature level, or 0 below feature.LevelReplacement.
+	level uint64
+	// replacement is the unfinished one of the first keyspace, or nil. began is by keyspace.
+	replacement *modelReplacement
+	began       map[string]int64
 }
 
 type modelSpace struct {
@@ -93,7 +108,7 @@ func newOldModelRun(t *testing.T, seed uint64) *modelRun {
 	r := &modelRun{
 		Rand: rand.New(rand.NewPCG(seed, 0)), t: t, engine: engine, batch: engine.NewBatch(),
 		now: keyspace.Now{Margin: 20 * time.Millisecond}, batchSize: 1 << (seed % 5), widths: rand.New(rand.NewPCG(seed, 1)),
-		cache: rowcache.New(make([]byte, 8<<10)), countBytes: [...]int{0, 2000, 8000, 1 << 20}[seed%4],
+		cache: rowcache.New(make([]byte, 8<<10)), countBytes: [...]int{0, 2000, 8000, 1 << 20}[seed%4], began: map[string]int64{},
 	}
 	for _, name := range []string{"a", "ab"} {
 		r.spaces = append(r.spaces, modelSpace{etcdmodel.Generator{Rand: r.Rand, Model: etcdmodel.NewOld(r.now.Margin)}, []byte(name)})
@@ -113,6 +128,7 @@ func (r *modelRun) endBatch() {
 	r.set, err = keyspace.Open(r.engine, []byte(modelPrefix))
 	require.NoError(r.t, err)
 	r.set.Upgraded = r.upgraded
+	r.set.Level = r.level
 	r.set.CountBytes = r.countBytes
 	r.set.UseCache(r.cache)
 }
@@ -128,7 +144,13 @@ func (r *modelRun) upgrade() {
 // summary does not end the batch, because it reads no records.
 func (r *modelRun) summary(k modelSpace) *etcdpb.Summary {
 	encoded, _, err := r.set.Query(k.name, r.encode(&etcdpb.Query{Summary: true}), r.now)
-	return r.decode(encoded, err).Summaries[0]
+	reply := r.decode(encoded, err)
+	require.Equal(r.t, r.began[string(k.name)], reply.Began)
+	summary := reply.Summaries[0]
+	require.Equal(r.t, r.replacement != nil && bytes.Equal(k.name, r.spaces[0].name), summary.Replacing)
+	summary.Replacing = false
+	summary.ReplacementBytes = 0
+	return summary
 }
 
 func (r *modelRun) audit(k modelSpace) {
@@ -182,12 +204,18 @@ func (r *modelRun) step() {
 
 func (r *modelRun) apply(k modelSpace, c *etcdpb.Command) {
 	r.requireEqual(c, k.Model.Apply(c), r.decode(r.set.Apply(k.name, r.encode(c), r.now, r.batch)))
+	if c.Drop && r.level != 0 {
+		r.beganAnew(k)
+	}
 	require.NoError(r.t, k.Model.Follow(r.summary(k)))
 }
 
 func (r *modelRun) advance(elapsed time.Duration, budget int) {
 	r.now.Lease += elapsed
 	require.NoError(r.t, r.set.Advance(r.now, budget, r.batch))
+	if r.replacement != nil && r.now.Lease-r.replacement.lastStep >= keyspace.AbandonAfter {
+		r.replacement = nil
+	}
 	for _, k := range r.spaces {
 		k.Model.Advance(r.now.Lease, budget)
 		require.NoError(r.t, k.Model.Follow(r.summary(k)))
@@ -292,7 +320,7 @@ func (r *modelRun) checkSwept(k modelSpace) {
 	r.requireEqual(nil, want, r.query(k, &etcdpb.Query{Summary: true}).Summaries[0])
 	var found []string
 	prefix := modelPrefix + string(k.name)
-	require.NoError(r.t, r.engine.Scan([]byte(prefix+"\x00"), []byte(prefix+"\x01"), func(key, value []byte) bool {
+	require.NoError(r.t, r.engine.Scan([]byte(prefix+"\x00"), []byte(prefix+"\x02"), func(key, value []byte) bool {
 		require.NoError(r.t, keyspace.CheckRecord(key[len(modelPrefix):], value))
 		found = append(found, fmt.Sprintf("%q", key))
 		return true

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// An engine key consists of the prefix of the Set, the name of the keyspace, a zero byte, and the
-// key of the record, which begins with its kind. Never reuse the number of a kind.
+// An engine key consists of the prefix of the Set, the name of the keyspace, the byte of its side,
+// and the key of the record, which begins with its kind. Never reuse the number of a kind.
 const (
 	kindState     = "\x01" // state
 	kindLease     = "\x02" // lease, by ID
@@ -27,6 +27,10 @@ const (
 	kindEnd       = "\x0a"
 	numKinds      = 10
 )
+
+// A keyspace has two sides, 0 and 1. It starts on side 0, and each replacement is loaded into the
+// side that is not in use.
+const sides = 2
 
 // ErrDamaged is wrapped by the errors about records that no keyspace could have written.
 var ErrDamaged = errors.New("a record of a keyspace is damaged")
@@ -214,7 +218,18 @@ type state struct {
 	buryFrom string
 	// marks are in the order of their revisions. They are never changed in place.
 	marks []mark
+
+	// The last fields are zero below feature.LevelReplacement. began is the revision of the last
+	// drop, load or restore. A replacement is discarded at abandonAt, which ignores the origin.
+	began, abandonAt int64
 }
+
+// These flags are stored in the state of an upgraded keyspace.
+const (
+	flagConfigured = 1 << iota
+	// flagExtended says that the state has its extendedFields.
+	flagExtended
+)
 
 func (s *state) fields() []*int64 {
 	return []*int64{
@@ -223,17 +238,26 @@ func (s *state) fields() []*int64 {
 	}
 }
 
-func (s *state) upgradedFields() []*int64 {
-	return []*int64{&s.quota, &s.retention, &s.configured, &s.released.revision, &s.released.index}
+func (s *state) upgradedFields(flags *int64) []*int64 {
+	return []*int64{&s.quota, &s.retention, flags, &s.released.revision, &s.released.index}
 }
+
+func (s *state) extendedFields() []*int64 { return []*int64{&s.began, &s.abandonAt} }
 
 func (s *state) encode() []byte {
 	dst := appendNumbers(make([]byte, 0, 96), s.fields())
 	if !s.upgraded {
 		return dst
 	}
-	dst = appendNumbers(dst, s.upgradedFields())
+	flags := s.configured * flagConfigured
+	if s.began != 0 || s.abandonAt != 0 {
+		flags |= flagExtended
+	}
+	dst = appendNumbers(dst, s.upgradedFields(&flags))
 	dst = canon.AppendString(dst, s.buryFrom)
+	if flags&flagExtended != 0 {
+		dst = appendNumbers(dst, s.extendedFields())
+	}
 	for i := range s.marks {
 		dst = appendNumbers(dst, s.marks[i].fields())
 	}
@@ -244,9 +268,14 @@ func decodeState(value []byte) (s state, err error) {
 	r := canon.NewReader(value)
 	readNumbers(&r, s.fields())
 	s.upgraded = len(r.Rest()) > 0
+	var flags int64
 	if s.upgraded {
-		readNumbers(&r, s.upgradedFields())
+		readNumbers(&r, s.upgradedFields(&flags))
+		s.configured = flags & flagConfigured
 		s.buryFrom = string(r.Bytes(r.Uvarint()))
+	}
+	if flags&flagExtended != 0 {
+		readNumbers(&r, s.extendedFields())
 	}
 	for len(r.Rest()) > 0 && len(s.marks) < maxMarks {
 		var m mark
@@ -263,7 +292,7 @@ func decodeState(value []byte) (s state, err error) {
 // the floor.
 func splitKey(rest []byte) (name, key string, ok bool) {
 	for i, b := range rest {
-		if b == 0 {
+		if b < sides {
 			return string(rest[:i]), string(rest[i+1:]), i+1 < len(rest)
 		}
 	}

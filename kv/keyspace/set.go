@@ -31,6 +31,8 @@ type Set struct {
 	Limits Limits
 	// Upgraded must be set after Open if the partition has feature.LevelQuotas.
 	Upgraded bool
+	// Level must be kept at the feature level of the partition.
+	Level uint64
 	// CountBytes bounds the memory with which the keyspaces count their keys quickly (ETCD-12). It
 	// affects no result.
 	CountBytes int
@@ -63,6 +65,9 @@ type space struct {
 	censuses *censuses
 	// counting is nil unless the keyspace is a frozen copy.
 	counting *countLimits
+	// replacement, if set, is the other side of the keyspace, with an unfinished load. The keyspace
+	// itself then has none.
+	replacement *space
 }
 
 // failure is the error of a request that is rejected. Any other error is fatal.
@@ -92,28 +97,49 @@ func Open(engine env.Reader, prefix []byte) (*Set, error) {
 			s.updateDue()
 			return s, nil
 		}
-		k := s.newSpace(name)
 		if name == "" { // the floor sorts first
-			_, err = k.getNumbers(kindState, []*int64{&s.floor})
+			_, err = s.newSpace(name).getNumbers(kindState, []*int64{&s.floor})
 		} else {
+			var k *space
+			k, err = s.readSpace(name)
 			s.all = append(s.all, k)
-			err = k.readState()
 		}
 		if err != nil {
 			return nil, err
 		}
-		from = k.engineKey(kindEnd)
+		from = slices.Concat(prefix, []byte(name), []byte{sides})
 	}
 }
 
-func (k *space) readState() error {
+// readSpace reads the state of a keyspace, and that of its replacement.
+func (s *Set) readSpace(name string) (*space, error) {
+	k := s.newSpace(name)
+	other := s.otherSide(k)
+	found, err := k.readState()
+	if err != nil {
+		return nil, err
+	}
+	foundOther, err := other.readState()
+	switch {
+	case err != nil || !foundOther:
+		return k, err
+	case !found:
+		return other, nil
+	case k.load != 0:
+		k, other = other, k
+	}
+	k.replacement = other
+	return k, nil
+}
+
+func (k *space) readState() (found bool, err error) {
 	value, found, err := k.get(kindState)
 	if err != nil || !found {
-		return err
+		return false, err
 	}
 	k.state, err = decodeState(value)
 	k.forgetCounts()
-	return err
+	return true, err
 }
 
 // UseCache makes the keyspaces keep records in a cache from now on.
@@ -159,17 +185,23 @@ var decoding = proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 2*ma
 // Apply executes an encoded etcdpb.Command, and returns the encoded etcdpb.Reply. name must be
 // valid. An error is fatal.
 func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
+	defer s.updateDue()
 	k, listed, at := s.find(name)
 	var c etcdpb.Command
 	reply := &etcdpb.Reply{}
+	if decoding.Unmarshal(command, &c) != nil {
+		return k.appendReply(nil, reply, failure(etcdpb.Failure_MALFORMED))
+	}
+	if s.replaces(k, c.Load) {
+		err := s.applyReplacement(at, c.Load, now, w)
+		return s.all[at].appendReply(nil, reply, err)
+	}
 	if !listed {
 		k.ignoreEngine() // This batch may have removed a keyspace of the same name.
 	}
 	var unused *space
+	resets := c.Drop || c.Load != nil
 	err := s.atomically(k, w, func() (err error) {
-		if decoding.Unmarshal(command, &c) != nil {
-			return failure(etcdpb.Failure_MALFORMED)
-		}
 		if !listed && len(s.all) >= s.Limits.Keyspaces {
 			if unused, err = s.findUnused(now); err != nil {
 				return err
@@ -177,6 +209,9 @@ func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
 		}
 		if err := k.apply(&c, now, w, reply); err != nil {
 			return err
+		}
+		if resets {
+			s.beginAnew(k, w)
 		}
 		k.enforceSettings(now)
 		return nil
@@ -187,7 +222,6 @@ func (s *Set) Apply(name, command []byte, now Now, w Writer) ([]byte, error) {
 	if err == nil && unused != nil {
 		s.remove(unused, w)
 	}
-	s.updateDue()
 	return k.appendReply(nil, reply, err)
 }
 
@@ -246,7 +280,7 @@ func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply)
 // appendReply completes the reply to a request that has ended with err.
 func (k *space) appendReply(dst []byte, reply *etcdpb.Reply, err error) ([]byte, error) {
 	if rejected, is := errors.AsType[failure](err); is {
-		reply = &etcdpb.Reply{Failure: etcdpb.Failure(rejected), Compacted: reply.Compacted}
+		reply = &etcdpb.Reply{Failure: etcdpb.Failure(rejected), Compacted: reply.Compacted, Began: reply.Began}
 	} else if err != nil {
 		return nil, err
 	}
@@ -287,6 +321,9 @@ func (k *space) query(q *etcdpb.Query, now Now, reply *etcdpb.Reply) (encoded []
 	if q.PageSize != 0 {
 		size = min(size, int(q.PageSize))
 	}
+	if q.Summary || q.Changes != nil {
+		reply.Began = k.began
+	}
 	switch {
 	case q.Summary:
 		reply.Summaries = []*etcdpb.Summary{k.summary()}
@@ -319,17 +356,25 @@ func (s *Set) Summaries() (all []*etcdpb.Summary) {
 }
 
 func (k *space) summary() *etcdpb.Summary {
-	return &etcdpb.Summary{
+	summary := &etcdpb.Summary{
 		Name: k.name, Revision: k.revision, Compacted: max(k.compacted, 0), Keys: k.keys, Leases: k.leases,
 		Bytes: k.bytes, HistoryBytes: k.historyBytes, Loading: k.load != 0,
 		Quota: k.quota, RetentionMs: k.retention, Full: k.full(),
 	}
+	if k.replacement != nil {
+		summary.Replacing = true
+		summary.ReplacementBytes = k.replacement.bytes
+	}
+	return summary
 }
 
 // Advance expires the leases that are due, and sweeps the history. budget is about how many records
 // of each of these kinds it may delete in a keyspace. An error is fatal.
 func (s *Set) Advance(now Now, budget int, w Writer) error {
 	for _, k := range s.all {
+		if k.abandonedAt() <= now.Lease {
+			k.discardReplacement(w)
+		}
 		if k.due() > now.Lease {
 			continue
 		}
@@ -379,7 +424,7 @@ func (k *space) due() time.Duration {
 func (s *Set) updateDue() {
 	s.due = never
 	for _, k := range s.all {
-		s.due = min(s.due, k.due())
+		s.due = min(s.due, k.due(), k.abandonedAt())
 	}
 }
 
@@ -395,6 +440,9 @@ func (s *Set) EndBatch() {
 		s.dirty = false
 		for _, k := range s.all {
 			k.endBatch()
+			if k.replacement != nil {
+				k.replacement.endBatch()
+			}
 		}
 	}
 }

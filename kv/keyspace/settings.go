@@ -27,6 +27,17 @@ func ChangesSettings(command []byte) bool {
 	return len(command) > 0 && (command[0] == quotaTag || command[0] == retentionTag)
 }
 
+// Administers reports whether an encoded command may be a drop, a change of the settings, or a step
+// of a load without records.
+func Administers(command []byte) bool {
+	const loadTag, dropTag = 7<<3 | 2, 8 << 3
+	const maxBytes = 32
+	if len(command) == 0 || len(command) > maxBytes {
+		return false
+	}
+	return command[0] == loadTag || command[0] == dropTag || ChangesSettings(command)
+}
+
 // configure changes the settings that are not nil.
 func (k *space) configure(quota, retention *int64) error {
 	if quota != nil {

@@ -12,6 +12,17 @@ func (k *space) bury(h keyHead) {
 	k.set(tombstoneKey(h.key), h.encode())
 }
 
+// followsLoadedDeletion reports whether a head may follow a deletion that a load has added at the
+// revision from. Such a deletion has replaced no version, and can only be at the horizon.
+func (k *space) followsLoadedDeletion(h keyHead, from int64) (bool, error) {
+	if from != k.horizon || !h.exists() {
+		return false, nil
+	}
+	var tombstone head
+	_, err := k.getNumbers(tombstoneKey(h.key), tombstone.fields())
+	return tombstone.at.revision >= from, err
+}
+
 // headsPerSweptChange is how many heads buryOld examines for about the cost of sweeping a change.
 const headsPerSweptChange = 4
 

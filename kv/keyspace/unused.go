@@ -13,6 +13,9 @@ func (s *Set) findUnused(now Now) (*space, error) {
 		if !k.upgraded || !k.vacant() || k.historyBytes != 0 || k.load != 0 || k.quota != 0 || k.retention != 0 {
 			continue
 		}
+		if k.replacement != nil {
+			continue
+		}
 		list, err := k.announcements()
 		if err != nil {
 			return nil, err
@@ -27,7 +30,7 @@ func (s *Set) findUnused(now Now) (*space, error) {
 // remove deletes an unused keyspace. If its name is used again, it starts at the floor, which must
 // therefore be above its revision (ETCD-1).
 func (s *Set) remove(k *space, w Writer) {
-	w.DeleteRange(k.engineKey(kindState), k.engineKey(kindEnd))
+	k.deleteRecords(w)
 	s.all = slices.DeleteFunc(s.all, func(other *space) bool { return other == k })
 	if k.revision > 1 {
 		s.setFloor(max(s.floor, k.revision+1), w)

@@ -25,6 +25,7 @@ func (t *keyspaceTable) load(limits *Limits) (err error) {
 		return keyspaceError(err)
 	}
 	t.Upgraded = t.store.atLeast(feature.LevelQuotas)
+	t.Level = t.store.feature.level
 	t.CountBytes = limits.KeyCountBytes
 	t.Observer = limits.Observer
 	return nil
@@ -32,6 +33,7 @@ func (t *keyspaceTable) load(limits *Limits) (err error) {
 
 // followLevel upgrades the keyspaces if the feature level has just begun to allow that.
 func (t *keyspaceTable) followLevel() error {
+	t.Level = t.store.feature.level
 	if t.Upgraded || !t.store.atLeast(feature.LevelQuotas) {
 		return nil
 	}
@@ -142,6 +144,9 @@ func (m *Machine) KeyspaceRevisions() uint64 { return m.keyspaces.Revisions() }
 
 // HasKeyspaces reports whether ScanKeyspaces finds anything.
 func (v *View) HasKeyspaces() bool { return len(v.keyspaces) > 0 }
+
+// OmittedKeyspaces returns the keyspaces that ScanKeyspaces leaves out although they may have keys.
+func (v *View) OmittedKeyspaces() []string { return v.omitted }
 
 // ScanKeyspaces reads a page of the records that a backup keeps of keyspaces (keyspace.Exported).
 // They all have version 1. Of p, only From, Limit and Bytes apply.

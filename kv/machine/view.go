@@ -15,7 +15,7 @@ type View struct {
 	index, newest, level uint64
 	leaseTime            int64
 	anyExpiry            bool
-	keyspaces            []string
+	keyspaces, omitted   []string
 }
 
 // View returns a view of the keys at the applied index. It must be called on the machine's lane.
@@ -34,7 +34,7 @@ func (m *Machine) View() (*View, error) {
 	return &View{
 		keys: m.store.keys, snapshot: s,
 		index: m.store.meta.index, newest: m.Newest(), level: m.Level(),
-		leaseTime: m.leases.clock, anyExpiry: m.expiries.any(), keyspaces: m.keyspaces.Names(),
+		leaseTime: m.leases.clock, anyExpiry: m.expiries.any(), keyspaces: m.keyspaces.Names(), omitted: m.keyspaces.Loading(),
 	}, nil
 }
 

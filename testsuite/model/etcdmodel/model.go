@@ -264,3 +264,32 @@ func (m *Model) timeToLive(req *etcdpb.LeaseRequest) *etcdpb.LeaseResponse {
 	}
 	return resp
 }
+
+// Records returns the keys and leases as a backup has them, after a record with a revision that
+// must exceed those of all keys.
+func (m *Model) Records(revision int64) []*etcdpb.Record {
+	records := []*etcdpb.Record{{Revision: revision}}
+	for _, id := range m.Leases() {
+		records = append(records, &etcdpb.Record{Lease: &etcdpb.LeaseGrantRequest{ID: id, TTL: m.leases[id].ttl}})
+	}
+	for _, key := range slices.Sorted(maps.Keys(m.newest().keys)) {
+		records = append(records, &etcdpb.Record{Kv: m.newest().keys[key]})
+	}
+	return records
+}
+
+// Replace executes a whole load of what Records has returned, from feature level 9 on.
+func (m *Model) Replace(records []*etcdpb.Record) {
+	m.Apply(&etcdpb.Command{Drop: true})
+	first := max(m.Revision(), records[0].Revision)
+	keys := map[string]*etcdpb.KeyValue{}
+	m.history = []revision{{keys: keys, written: m.now}}
+	m.StartAt(first)
+	for _, r := range records[1:] {
+		if r.Lease != nil {
+			m.startTTL(r.Lease.ID, r.Lease.TTL)
+		} else {
+			keys[string(r.Kv.Key)] = r.Kv
+		}
+	}
+}

@@ -189,6 +189,7 @@ func (o *replay) maintain(p *partition, index uint64, c *machine.Command) {
 	switch {
 	case c.Kind == machine.CmdRaiseLevel:
 		p.level = max(p.level, c.Seq)
+		p.reference.Level = p.level
 		if p.level >= feature.LevelQuotas && !p.reference.Upgraded {
 			o.upgrade(p)
 		}
@@ -201,7 +202,7 @@ func (o *replay) maintain(p *partition, index uint64, c *machine.Command) {
 		wall := min(c.Seq, machine.MaxRestoreBase)
 		p.reference.inBatch(func(w keyspace.Writer) error { return p.reference.Raise(wall, c.Session, p.reference.now, w) })
 		for _, name := range o.names {
-			p.spaces[name].next(index).StartAt(keyspace.Floor(0, wall))
+			p.spaces[name].next(index).StartAt(p.reference.Floor(0, wall))
 		}
 	case c.Kind == machine.CmdAdvanceLeaseTime:
 		budget := int(min(c.Acked-1, uint64(o.maxSweep)))

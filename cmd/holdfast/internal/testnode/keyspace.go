@@ -95,8 +95,8 @@ func (k Keyspace) RequireRaised(old int64) {
 	k.T.Helper()
 	k.RequireWatchable()
 	revision := k.Summary().Revision
-	require.Greater(k.T, revision, old+1e8, k.Name)
-	require.Less(k.T, revision, int64(1e13), k.Name)
+	require.Greater(k.T, revision, old, k.Name)
+	require.Less(k.T, revision, int64(1e14), k.Name)
 	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), Revision: old}}).Failure)
 	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: old + 1}}}).Failure)
 }
