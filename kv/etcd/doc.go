@@ -25,4 +25,6 @@
 //	GATE-9  A call of Lock or Campaign that fails never deletes a key with which another has
 //	        succeeded, or which another has written since.
 //	GATE-10 Calls that wait are bounded, do not poll, and leave room for all other calls.
+//	GATE-11 From feature level 10 on, a drop, a load or a restore of a keyspace ends each stream of
+//	        watches, renewals or observations that has been served before it, with UNAVAILABLE.
 package etcd

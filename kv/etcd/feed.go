@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -28,11 +29,14 @@ type feed struct {
 	// healthy ends when the changes cannot be read, and is then replaced.
 	healthy context.Context
 	fail    context.CancelCauseFunc
+	served  servedStreams
 }
 
 func (f *feed) init(limits stream.Limits) {
 	f.hub = stream.NewHub(limits)
 	f.watched = make(chan struct{}, 1)
+	f.served.first = map[*service.Stream]int64{}
+	f.served.added = make(chan struct{}, 1)
 	f.healthy, f.fail = context.WithCancelCause(context.Background())
 }
 
@@ -51,16 +55,14 @@ func (sp *space) follow() {
 		var query *etcdpb.Query
 		f.locked(func() { query = f.hub.Query() })
 		if query == nil {
-			select {
-			case <-f.watched:
-			case <-sp.stopping.Done():
-			}
+			sp.awaitWatch()
 			continue
 		}
 		r, err := sp.send(sp.stopping, query, changesWait)
 		if sp.stopping.Err() != nil {
 			return // The streams end with "server stopped", after which their clients resume.
 		}
+		f.served.endBefore(r.GetBegan())
 		if err != nil {
 			err = statusOf(err)
 		} else if r.Failure != etcdpb.Failure_COMPACTED {
@@ -75,5 +77,28 @@ func (sp *space) follow() {
 			f.healthy, f.fail = context.WithCancelCause(context.Background())
 		})
 		sleep.For(sp.stopping, feedPause)
+	}
+}
+
+// awaitWatch waits until a watch is created, or the server stops. Meanwhile, it asks on behalf of
+// the other streams whether the keyspace has been replaced.
+func (sp *space) awaitWatch() {
+	f := &sp.feed
+	var poll <-chan time.Time
+	for {
+		if poll == nil && f.served.any() {
+			poll = time.After(replacedPoll)
+		}
+		select {
+		case <-f.watched:
+			return
+		case <-sp.stopping.Done():
+			return
+		case <-f.served.added:
+		case <-poll:
+			poll = nil
+			r, _ := sp.send(sp.stopping, &etcdpb.Query{Summary: true}, 0) // The next poll makes up for a failure.
+			f.served.endBefore(r.GetBegan())
+		}
 	}
 }

@@ -67,6 +67,7 @@ func (c *call) leases(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.LeaseLeases
 func (c *call) keepAlive(ctx context.Context, s messages) error {
 	ctx, life := c.openStream(ctx)
 	defer life.Close()
+	defer c.feed.served.remove(life)
 	requests := receive(ctx, s, c.cfg.Limits.Renewals, func(req *etcdpb.LeaseRequest) (int64, int) { return req.ID, 1 })
 	for {
 		select {
@@ -90,6 +91,7 @@ func (c *call) keepAlive(ctx context.Context, s messages) error {
 		if err != nil {
 			return streamError(ctx, err)
 		}
+		c.feed.served.add(life, r.Revision)
 		for i := range r.Leases {
 			if err := s.SendMsg(c.leaseResponse(r, i)); err != nil {
 				return err

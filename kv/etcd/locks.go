@@ -166,6 +166,7 @@ func (o *observer) followLeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	o.feed.served.add(o.life, current.Header.Revision)
 	var leader []byte
 	if len(current.Kvs) == 0 {
 		o.watchAfter(current.Header.Revision, &etcdpb.WatchCreateRequest{Key: o.candidates.Key, RangeEnd: o.candidates.RangeEnd})

@@ -34,6 +34,8 @@ type watcher struct {
 	work   chan struct{}
 	// life counts the memory of the stream's watches and of their unsent events.
 	life *service.Stream
+	// compacted is set once the client has been told that a watch has ended as compacted.
+	compacted bool
 	// unregister, if set, stops observing the health of the feed.
 	unregister func() bool
 }
@@ -58,6 +60,7 @@ func (w *watcher) close() {
 		w.unregister()
 	}
 	w.feed.locked(w.stream.Close)
+	w.feed.served.remove(w.life)
 	w.life.Close()
 }
 
@@ -69,6 +72,7 @@ func (c *call) watch(ctx context.Context, s messages) error {
 	})
 	ticks := time.NewTicker(c.cfg.ProgressInterval)
 	defer ticks.Stop()
+	lastRequest := false
 	for {
 		var err error
 		select {
@@ -80,6 +84,7 @@ func (c *call) watch(ctx context.Context, s messages) error {
 			if ended != nil && ended != io.EOF { // The watches outlast the requests.
 				return ended
 			}
+			lastRequest = ended != nil
 			err = w.handleAll(ctx, batch)
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -90,7 +95,18 @@ func (c *call) watch(ctx context.Context, s messages) error {
 		if err != nil {
 			return streamError(ctx, err)
 		}
+		// Patroni ignores a cancellation, and would wait for events forever. That also happens if it
+		// has read the keyspace just before a restore, and watches it just after.
+		if lastRequest && w.compacted && w.exhausted() {
+			return nil
+		}
 	}
+}
+
+// exhausted reports whether the stream has no watches, and nothing left to send.
+func (w *watcher) exhausted() (exhausted bool) {
+	w.feed.locked(func() { exhausted = w.stream.Watches() == 0 && !w.stream.Busy() })
+	return exhausted
 }
 
 // mayWatch returns the permissions that a watch requires.
@@ -133,6 +149,7 @@ func (w *watcher) handle(req *etcdpb.WatchRequest, current func() (reply, error)
 			w.feed.locked(func() { w.stream.Reject(statusOf(denied).Error(), now.Reply) })
 			break
 		}
+		w.feed.served.add(w.life, now.Revision)
 		w.feed.locked(func() { w.stream.Create(create, now.Reply) })
 		sleep.Wake(w.feed.watched)
 	case req.ProgressRequest != nil:
@@ -183,6 +200,7 @@ func (w *watcher) step(ctx context.Context) error {
 
 // respond completes a response, and sends it.
 func (w *watcher) respond(resp *etcdpb.WatchResponse) (err error) {
+	w.compacted = w.compacted || resp.CompactRevision != 0
 	resp.Header = w.header(resp.Header.Revision)
 	var message any = resp
 	var size int

@@ -252,13 +252,14 @@ func TestEtcdLockNoticesARestoreAndADrop(t *testing.T) {
 		requireStatus(t, lost.result(), codes.Unknown, "session is expired")
 		require.NoError(t, kept.result())
 		require.Empty(t, dropped.done)
+		require.EqualValues(t, 1, must(leaders()).Lease)
+		_, err := leaders()
+		requireStatus(t, err, codes.Unavailable, "has been restored")
+		require.EqualValues(t, 3, must(l.observe()()).Lease)
 
 		send(&etcdpb.Command{Drop: true})
 		requireStatus(t, dropped.result(), codes.Unknown, "session is expired")
 		require.NoError(t, l.lock(5).result())
-		for _, lease := range []int64{1, 3, 5} {
-			require.Equal(t, lease, must(leaders()).Lease)
-		}
 	})
 }
 

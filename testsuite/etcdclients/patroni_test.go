@@ -124,6 +124,50 @@ func TestPatroniSurvivesFaults(t *testing.T) {
 	require.Equal(t, fmt.Sprint(rounds+1), replica.psql.must("select count(*) from rounds"))
 }
 
+// ECLI-7. A restore brings back the leader key of an earlier primary. Patroni must not go on with
+// its cache, or both databases take themselves for the primary.
+func TestPatroniSurvivesARestore(t *testing.T) {
+	requireNightly(t, "patroni", "initdb", "psql")
+	nodes := startCluster(t, 3, 2, "")
+	holdfast := tool{t, []string{*program}}
+	endpoints := "--endpoints=" + strings.Join(nodes.Addresses(), ",")
+	databases := map[string]database{"first": startPatroni(t, "first", nodes.ports[0])}
+	first := databases["first"]
+	first.await("GET", "/primary", "", "running")
+	second := startPatroni(t, "second", nodes.ports[1])
+	databases["second"] = second
+	second.await("GET", "/replica", "", "running")
+	first.psql.must("create table rounds (n int)")
+
+	backups := t.TempDir()
+	holdfast.must("backup", "create", backups, endpoints)
+	first.await("POST", "/switchover", `{"leader": "first", "candidate": "second"}`, "switched over")
+	first.await("GET", "/replica", "", "running")
+	holdfast.must("backup", "restore", backups, "--keyspace", "test", "--replace", endpoints)
+
+	// The restored lease lasts a TTL. Afterwards, only the database in the leader key may write.
+	time.Sleep(patroniTTL + 5*time.Second)
+	client := nodes.connect(clientv3.Config{})
+	var leader string
+	eventually(t, "a single primary", func() error {
+		response, err := client.Get(patient(t), "/service/test/leader")
+		if err != nil || len(response.Kvs) == 0 {
+			return fmt.Errorf("there is no leader key: %v", err)
+		}
+		leader = string(response.Kvs[0].Value)
+		for name, d := range databases {
+			if _, err := d.psql.try("", "insert into rounds values (1)"); (err == nil) != (name == leader) {
+				return fmt.Errorf("the leader is %s, and a write to %s returns: %v", leader, name, err)
+			}
+		}
+		return nil
+	})
+	// Both follow the keyspace again.
+	databases[leader].await("PATCH", "/config", `{"postgresql": {"parameters": {"work_mem": "7MB"}}}`, "7MB")
+	first.psql.await("7MB", "show work_mem")
+	second.psql.await("7MB", "show work_mem")
+}
+
 // ECLI-7. Each node has a small disk of its own, in a mount namespace, which another keyspace
 // fills.
 func TestPatroniSurvivesFullDisks(t *testing.T) {

@@ -2,7 +2,9 @@ package inprocess
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -125,8 +127,8 @@ func (o *etcdOutage) inspect(ctx context.Context) error {
 	return nil
 }
 
-// after requires that the patient watch has survived the outage, and that its stream also survives
-// an import.
+// after requires that the patient watch has survived the outage, and that an import ends its
+// stream.
 func (o *etcdOutage) after(ctx context.Context) error {
 	if o.run.Plan.Has(plan.Retire) {
 		return nil // The removal of the node may be completed at any time, and it then serves nothing.
@@ -153,8 +155,14 @@ func (o *etcdOutage) after(ctx context.Context) error {
 	for len(resp.Events) > 0 { // The put may have been repeated.
 		resp, err = o.receive(o.patient, bound)
 	}
-	if resp.CompactRevision == 0 {
-		o.node.violate(OracleEtcd, "import", "must cancel a watch as compacted after an import, but it got {%v} and: %v", resp, err)
+	// Below feature level 10, the stream only ends because its last watch does.
+	compacted := resp.CompactRevision != 0
+	if compacted {
+		resp, err = o.receive(o.patient, bound)
+	}
+	replaced := status.Code(err) == codes.Unavailable && strings.Contains(err.Error(), "has been restored")
+	if !replaced && (!compacted || !errors.Is(err, io.EOF)) {
+		o.node.violate(OracleEtcd, "import", "must end a watch stream after an import, but it got {%v} and: %v", resp, err)
 	}
 	watching, cancel := context.WithTimeout(ctx, bound)
 	defer cancel()
@@ -176,7 +184,7 @@ func (o *etcdOutage) watchAgain(ctx context.Context) error {
 	return next(&etcdpb.WatchResponse{})
 }
 
-// replace imports an empty keyspace, slowly enough for the node to notice that it is closed.
+// replace imports an empty keyspace, slowly enough for the node to notice if it is closed.
 func (o *etcdOutage) replace(ctx context.Context) error {
 	c, err := dialUnlimited(ctx, o.run.Operator, "")
 	if err != nil {

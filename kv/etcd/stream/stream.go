@@ -152,6 +152,9 @@ func (s *Stream) Watch(id int64) *etcdpb.WatchCreateRequest {
 	return nil
 }
 
+// Watches returns the number of watches.
+func (s *Stream) Watches() int { return len(s.watches) }
+
 // Bytes returns the approximate memory of the watches, and of the events that they have not sent.
 func (s *Stream) Bytes() int {
 	if len(s.active) > 0 {
