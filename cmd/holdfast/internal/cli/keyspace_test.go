@@ -93,7 +93,7 @@ func TestSettingsOfAKeyspaceLastUntilTheyAreTurnedOff(t *testing.T) {
 	require.Equal(t, "Keyspace pg: quota off, history off.\n", p.output("keyspace set pg --quota off --history 0"))
 
 	p.fail(t, exit.Usage, "nothing to set", "keyspace", "set", "pg")
-	for _, flag := range []string{"--quota=", "--quota=8", "--quota=8GB", "--quota=-1", "--history=1", "--history=-1h", "--history=1ms", "--history=99999h"} {
+	for _, flag := range []string{"--quota=", "--quota=8", "--quota=8XB", "--quota=-1", "--history=1", "--history=-1h", "--history=1ms", "--history=99999h"} {
 		name, _, _ := strings.Cut(flag, "=")
 		p.fail(t, exit.Usage, name, "keyspace", "set", "pg", flag)
 	}

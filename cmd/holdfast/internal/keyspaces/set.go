@@ -108,7 +108,7 @@ func parseQuota(text string) (int64, error) {
 	}
 	size, err := style.ParseSize(text)
 	if err != nil || size != 0 && size < minQuota {
-		return 0, exit.Usagef("use a whole number of KiB, MiB or GiB, such as 8GiB, or off", "--quota %.40q is not a size of at least 1KiB", text)
+		return 0, exit.Usagef("use a size such as 8GiB, or off", "--quota %.40q is not a size of at least 1KiB", text)
 	}
 	return size, nil
 }

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
+	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -138,22 +139,36 @@ func Size[N int64 | uint64](n N) string {
 	return fmt.Sprintf("%.1f %s", value, unit)
 }
 
-// ParseSize reads a number of bytes, with KiB, MiB or GiB.
+// sizeSyntax matches a number, the letter of a unit, and the "i" of a binary unit.
+var sizeSyntax = regexp.MustCompile(`^\+?(\d+|\d*\.\d+) *(?:([kmgt])(i?))?b?$`)
+
+// ParseSize reads a number of bytes, such as 4096, 1.5MiB, 8GB or 2Gi. As in Kubernetes, units with
+// an "i" are powers of 1,024, and the others of 1,000.
 func ParseSize(text string) (int64, error) {
-	number, factor := text, int64(1)
-	for i, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if n, ok := strings.CutSuffix(text, unit); ok {
-			number, factor = n, 1<<(10*(i+1))
+	parts := sizeSyntax.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	if parts == nil {
+		return 0, errors.New("not a size such as 512MiB, 1.5GiB, 8GB or 2Gi")
+	}
+	number, unit, binary := parts[1], parts[2], parts[3] != ""
+	size, ok := new(big.Rat).SetString(number)
+	if !ok || unit == "" && !size.IsInt() {
+		return 0, fmt.Errorf("%s is not a whole number of bytes: add a unit such as MiB", number)
+	}
+	base := big.NewRat(1000, 1)
+	if binary {
+		base = big.NewRat(1024, 1)
+	}
+	if unit != "" {
+		for range strings.Index("kmgt", unit) + 1 {
+			size.Mul(size, base)
 		}
 	}
-	n, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
-	switch {
-	case err != nil:
-		return 0, errors.New("not a number of bytes, with KiB, MiB or GiB")
-	case n < 0 || n > math.MaxInt64/factor:
+	whole := new(big.Int).Quo(size.Num(), size.Denom())
+	// Zero turns most limits off, so no other size may be rounded to it.
+	if !whole.IsInt64() || whole.Sign() != size.Sign() {
 		return 0, fmt.Errorf("%s is out of range", number)
 	}
-	return n * factor, nil
+	return whole.Int64(), nil
 }
 
 // Count writes a number with thousands separated: 45,210.

@@ -156,12 +156,15 @@ func TestProgressIsALineThatChangesOrLinesWithNews(t *testing.T) {
 
 // Sizes are parsed with their units.
 func TestSizesAreRead(t *testing.T) {
-	for text, want := range map[string]int64{"0": 0, "512": 512, "1KiB": 1024, "2 GiB": 2 << 30} {
+	for text, want := range map[string]int64{
+		"0": 0, "512": 512, "1KiB": 1024, "2 GiB": 2 << 30,
+		"1.5MiB": 3 << 19, "8GB": 8e9, "2Gi": 2 << 30, "500M": 5e8, "64kb": 64e3, ".5TiB": 1 << 39, "010": 10, "7B": 7, "0.1KiB": 102,
+	} {
 		got, err := style.ParseSize(text)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	for _, text := range []string{"", "2GB", "-1", "1e9", "99999999999TiB"} {
+	for _, text := range []string{"", "GiB", "2iB", "1,5GiB", "1.5", "1.", "0.0001KB", "0x10", "-1", "1e9", "99999999999TiB"} {
 		_, err := style.ParseSize(text)
 		require.Error(t, err, text)
 	}
