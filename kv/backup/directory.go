@@ -148,39 +148,31 @@ func (d *Directory) Parent(h *Header) (chain []*File, why string) {
 	return chain, ""
 }
 
-// Prune deletes the backups of the cluster in h, except for the newest keep full backups and the
-// incremental backups based on them, and returns the deleted names. The backups of other clusters
-// are kept (BAK-7).
+// Prune deletes the backups of the cluster in h that are followed by at least keep full backups,
+// and returns the deleted names. A backup only counts if it lacks nothing that the older one has
+// (BAK-8). The backups of other clusters are kept (BAK-7).
 func (d *Directory) Prune(h *Header, keep int) (gone []string, err error) {
-	series, full := d.seriesOf(h), 0
-	for i, f := range slices.Backward(series) {
-		if f.Header.Full() {
-			full++
-		}
-		if full < keep {
-			continue
-		}
-		// The backups that are kept begin with f.
-		needed := map[ID]bool{}
-		for _, kept := range series[i:] {
-			chain, err := d.Chain(kept)
-			if err != nil {
-				continue
-			}
-			for _, c := range chain {
-				needed[c.Header.ID] = true
+	var newerFull []*Header
+	// needed has the parents of the backups that are kept.
+	needed := map[ID]bool{}
+	for _, f := range slices.Backward(d.seriesOf(h)) { // delete an incremental backup before its parent
+		substitutes := 0
+		for _, newer := range newerFull {
+			if newer.substitutes(f.Header) {
+				substitutes++
 			}
 		}
-		for _, old := range slices.Backward(series[:i]) { // delete an incremental backup before its parent
-			if needed[old.Header.ID] {
-				continue
-			}
-			if err := d.fs.Remove(old.Path); err != nil {
+		if substitutes >= keep && !needed[f.Header.ID] {
+			if err := d.fs.Remove(f.Path); err != nil {
 				return gone, err
 			}
-			gone = append(gone, old.Name())
+			gone = append(gone, f.Name())
+			continue
 		}
-		return gone, nil
+		needed[f.Header.Parent] = true
+		if f.Header.Full() {
+			newerFull = append(newerFull, f.Header)
+		}
 	}
-	return nil, nil
+	return gone, nil
 }

@@ -22,4 +22,5 @@
 //	       backup, and at most 4 s and 1% more, whatever the clocks showed.
 //	BAK-7  The backups of each cluster in a directory are a separate Series. A backup never
 //	       continues or deletes the backups of another cluster.
+//	BAK-8  A backup names what it lacks, and never causes the deletion of one that has it.
 package backup

@@ -56,8 +56,47 @@ type Header struct {
 	// the users. Both are missing in version 1 of the format, and if the nodes were too old.
 	TTLs  bool   `json:"ttls,omitempty"`
 	Users *Users `json:"users,omitempty"`
+	// OmittedKeyspaces names the keyspaces that the cluster had, and the backup lacks.
+	OmittedKeyspaces []string `json:"omitted_keyspaces,omitempty"`
 	// PredatesKeyspaces is set when a backup is read whose format cannot have keyspaces.
 	PredatesKeyspaces bool `json:"-"`
+}
+
+// These are entries of Header.Lacks. LacksKeyspace is followed by a name.
+const (
+	LacksPasswords = "passwords"
+	LacksKeyspace  = "keyspace "
+)
+
+// Lacks names what the backup does not record.
+func (h *Header) Lacks() (missing []string) {
+	if !h.TTLs {
+		missing = append(missing, "TTLs")
+	}
+	if h.Users == nil {
+		missing = append(missing, "users")
+	} else if len(h.Users.OmittedPasswords) > 0 {
+		missing = append(missing, LacksPasswords)
+	}
+	if h.PredatesKeyspaces {
+		missing = append(missing, "keyspaces")
+	}
+	for _, name := range h.OmittedKeyspaces {
+		missing = append(missing, LacksKeyspace+name)
+	}
+	return missing
+}
+
+// substitutes reports whether a later backup records everything that an earlier one does.
+func (h *Header) substitutes(earlier *Header) bool {
+	missing := earlier.Lacks()
+	for _, what := range h.Lacks() {
+		impliedByUsers := what == LacksPasswords && earlier.Users == nil
+		if !slices.Contains(missing, what) && !impliedByUsers {
+			return false
+		}
+	}
+	return true
 }
 
 // Users holds the users of a cluster. Every backup has all of them, also an incremental one.

@@ -1623,6 +1623,9 @@ type Response struct {
 	HasTtls bool `protobuf:"varint,18,opt,name=has_ttls,json=hasTtls,proto3" json:"has_ttls,omitempty"`
 	// has_keyspaces, for SNAPSHOT_TAKE, says that the partition has records for scan_keyspaces.
 	HasKeyspaces bool `protobuf:"varint,19,opt,name=has_keyspaces,json=hasKeyspaces,proto3" json:"has_keyspaces,omitempty"`
+	// omitted_keyspaces, for SNAPSHOT_TAKE, names the keyspaces that scan_keyspaces leaves out because
+	// they are being loaded.
+	OmittedKeyspaces []string `protobuf:"bytes,21,rep,name=omitted_keyspaces,json=omittedKeyspaces,proto3" json:"omitted_keyspaces,omitempty"`
 	// restored is set if the restore had already ended in this partition, so the request changed
 	// nothing.
 	Restored bool `protobuf:"varint,20,opt,name=restored,proto3" json:"restored,omitempty"`
@@ -1819,6 +1822,13 @@ func (x *Response) GetHasKeyspaces() bool {
 		return x.HasKeyspaces
 	}
 	return false
+}
+
+func (x *Response) GetOmittedKeyspaces() []string {
+	if x != nil {
+		return x.OmittedKeyspaces
+	}
+	return nil
 }
 
 func (x *Response) GetRestored() bool {
@@ -4674,8 +4684,10 @@ type DiskUsage struct {
 	// used is the size of the files in the data directory.
 	Used uint64 `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`
 	// free and size describe the file system with the data directory. size is 0 if they are unknown.
-	Free          uint64 `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`
-	Size          uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	Free uint64 `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`
+	Size uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	// reserve is the part of free that no write may use for new data. Older nodes do not report it.
+	Reserve       uint64 `protobuf:"varint,4,opt,name=reserve,proto3" json:"reserve,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4727,6 +4739,13 @@ func (x *DiskUsage) GetFree() uint64 {
 func (x *DiskUsage) GetSize() uint64 {
 	if x != nil {
 		return x.Size
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetReserve() uint64 {
+	if x != nil {
+		return x.Reserve
 	}
 	return 0
 }
@@ -7664,7 +7683,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18Z \x01(\rR\ttimeoutMs\x12\x16\n" +
-	"\x06resent\x18[ \x01(\bR\x06resent\"\x8c\b\n" +
+	"\x06resent\x18[ \x01(\bR\x06resent\"\xb9\b\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -7686,7 +7705,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rtable_version\x18\x10 \x01(\x04R\ftableVersion\x12\x16\n" +
 	"\x06newest\x18\x11 \x01(\x04R\x06newest\x12\x19\n" +
 	"\bhas_ttls\x18\x12 \x01(\bR\ahasTtls\x12#\n" +
-	"\rhas_keyspaces\x18\x13 \x01(\bR\fhasKeyspaces\x12\x1a\n" +
+	"\rhas_keyspaces\x18\x13 \x01(\bR\fhasKeyspaces\x12+\n" +
+	"\x11omitted_keyspaces\x18\x15 \x03(\tR\x10omittedKeyspaces\x12\x1a\n" +
 	"\brestored\x18\x14 \x01(\bR\brestored\x12-\n" +
 	"\achanges\x18\x1e \x03(\v2\x13.holdfast.v1.ChangeR\achanges\x12#\n" +
 	"\rchanges_after\x18\x1f \x01(\x04R\fchangesAfter\x12\x1a\n" +
@@ -7933,11 +7953,12 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\bexpiring\x18\x02 \x01(\x04R\bexpiring\x12\x14\n" +
 	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x15\n" +
-	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\"G\n" +
+	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\"a\n" +
 	"\tDiskUsage\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x04R\x04used\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\x04R\x04free\x12\x12\n" +
-	"\x04size\x18\x03 \x01(\x04R\x04size\"f\n" +
+	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x18\n" +
+	"\areserve\x18\x04 \x01(\x04R\areserve\"f\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +

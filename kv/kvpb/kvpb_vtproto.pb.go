@@ -780,6 +780,17 @@ func (m *Response) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xf2
 		}
 	}
+	if len(m.OmittedKeyspaces) > 0 {
+		for iNdEx := len(m.OmittedKeyspaces) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.OmittedKeyspaces[iNdEx])
+			copy(dAtA[i:], m.OmittedKeyspaces[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.OmittedKeyspaces[iNdEx])))
+			i--
+			dAtA[i] = 0x1
+			i--
+			dAtA[i] = 0xaa
+		}
+	}
 	if m.Restored {
 		i--
 		if m.Restored {
@@ -2445,6 +2456,12 @@ func (m *Response) SizeVT() (n int) {
 	}
 	if m.Restored {
 		n += 3
+	}
+	if len(m.OmittedKeyspaces) > 0 {
+		for _, s := range m.OmittedKeyspaces {
+			l = len(s)
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
 	}
 	if len(m.Changes) > 0 {
 		for _, e := range m.Changes {
@@ -4970,6 +4987,38 @@ func (m *Response) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Restored = bool(v != 0)
+		case 21:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OmittedKeyspaces", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.OmittedKeyspaces = append(m.OmittedKeyspaces, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		case 30:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Changes", wireType)

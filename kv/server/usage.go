@@ -44,7 +44,7 @@ func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
 	if err != nil {
 		return nil, err
 	}
-	disk := &kvpb.DiskUsage{Used: used}
+	disk := &kvpb.DiskUsage{Used: used, Reserve: s.space.reserve}
 	if free, size, err := storage.DiskSpace(s.cfg.FS, s.cfg.Dir); err == nil {
 		disk.Free, disk.Size = free, size
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -43,6 +44,9 @@ type SnapshotPart struct {
 	HasTTLs bool
 	// HasKeyspaces is set if the partition has keyspaces of etcd's API.
 	HasKeyspaces bool
+	// OmittedKeyspaces names the keyspaces that the snapshot lacks because they are being imported
+	// or restored, separated by spaces.
+	OmittedKeyspaces string
 }
 
 type coordinatedPart struct {
@@ -174,6 +178,7 @@ func (s *SnapshotCoordinator) Answered(c *SnapshotCall, resp *kvpb.Response) {
 		if code == kvpb.Code_OK {
 			p.taken, p.Index, p.Newest = true, resp.Index, resp.Newest
 			p.HasTTLs, p.HasKeyspaces = resp.HasTtls, resp.HasKeyspaces
+			p.OmittedKeyspaces = strings.Join(resp.OmittedKeyspaces, " ")
 		} else {
 			s.fail(fmt.Sprintf("partition %d: %s", p.Partition, reasonOf(resp)))
 		}

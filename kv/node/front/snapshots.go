@@ -97,7 +97,10 @@ func (t *takeRequest) ReadDone(uint64) {
 		return
 	}
 	t.snapshots.add(&snapshotView{snapshot: t.req.Snapshot, partition: t.replica.Group(), view: t.view, lastUsed: t.Host.Now()})
-	t.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: t.view.Index(), Newest: t.view.Newest(), HasTtls: true, HasKeyspaces: t.view.HasKeyspaces()})
+	t.respond(&kvpb.Response{
+		Code: kvpb.Code_OK, Index: t.view.Index(), Newest: t.view.Newest(), HasTtls: true,
+		HasKeyspaces: t.view.HasKeyspaces(), OmittedKeyspaces: t.view.OmittedKeyspaces(),
+	})
 }
 
 // ReadDropped implements replica.Reader.

@@ -188,7 +188,7 @@ func (x *inspection) notes(streams *style.Streams) {
 			streams.Talk("%s", describeSeries(s))
 		}
 		f := s.Newest()
-		if w := (written{Lacks: lacks(f.Header)}); len(w.Lacks) > 0 {
+		if w := (written{Lacks: f.Header.Lacks()}); len(w.Lacks) > 0 {
 			streams.Talk("warning: %s is a backup %s", f.Name(), w.lacking())
 		}
 		if f.Header.PredatesKeyspaces {

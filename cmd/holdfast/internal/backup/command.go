@@ -67,7 +67,8 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 		Long: "Write a point-in-time backup of all keys with their TTLs, of the keyspaces and of the users, while the cluster is in\n" +
 			"use. In a directory, each backup is a new file, and is incremental: it has only the changes since the previous\n" +
 			"backup. A file, a pipe or standard output (-) gets a full backup. A directory must exist, or its name must end with\n" +
-			"a slash. Password hashes are included only with an operator's certificate.",
+			"a slash. Password hashes are included only with an operator's certificate. A keyspace that serves no clients because\n" +
+			"it is being imported or restored is left out, and the command then exits with 1.",
 		Example: "  holdfast backup create /var/backups/holdfast/\n" +
 			"  holdfast backup create - | zstd > all.backup.zst",
 		Args: exit.Args(1, 1),
@@ -114,6 +115,14 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 	}
 	if err != nil {
 		return o.explain(err, "back up the cluster")
+	}
+	// A scheduled job must raise its alert, so this is no success, although the file is kept.
+	if omitted := done.header.OmittedKeyspaces; len(omitted) > 0 {
+		if err := s.report(&done, place); err != nil {
+			return err
+		}
+		return exit.With(exit.Failure, fmt.Errorf("the backup was written, but without keyspace %s, whose import or restore has not finished", listNames(omitted)),
+			"wait for that command, or repeat it if it was interrupted, or end it with `holdfast keyspace drop`; then make another backup")
 	}
 	if o.metrics != "" {
 		if err := writeMetrics(o.metrics, &done, time.Since(began)); err != nil {
@@ -165,8 +174,10 @@ func snapshotter(cl *client.Client, o *createOptions) func(context.Context) (sna
 		var leaders []string
 		for _, p := range s.Parts() {
 			h.Parts = append(h.Parts, backup.Part{Partition: p.Partition, Index: p.Index, Newest: p.Newest})
+			h.OmittedKeyspaces = append(h.OmittedKeyspaces, strings.Fields(p.OmittedKeyspaces)...)
 			leaders = append(leaders, p.Address)
 		}
+		slices.Sort(h.OmittedKeyspaces)
 		// The users are read after the keys, so that no restriction on these keys is missing.
 		if h.Users, err = o.exportUsers(ctx, leaders); err != nil {
 			return nil, nil, errors.Join(err, s.Close())
@@ -189,7 +200,8 @@ type written struct {
 	Removed []string  `json:"removed,omitempty"`
 	// ClusterID distinguishes clusters with the same name.
 	ClusterID backup.ID `json:"cluster_id,omitzero"`
-	// Lacks names what the backup does not record: "TTLs", "users", "passwords" or "keyspaces".
+	// Lacks names what the backup does not record: "TTLs", "users", "passwords", "keyspaces", or
+	// "keyspace" and a name.
 	Lacks []string `json:"lacks,omitempty"`
 
 	header *backup.Header
@@ -198,26 +210,9 @@ type written struct {
 func writtenAs(r *result, file string) written {
 	return written{
 		File: file, ID: r.Header.ID, Parent: r.Header.Parent, Time: r.Header.Time, Cluster: r.Header.ClusterName, Full: r.Header.Full(),
-		Keys: r.Totals.Keys, Deleted: r.Totals.Deleted, Bytes: r.Totals.Size(), ClusterID: r.Header.ClusterID(), Lacks: lacks(r.Header),
+		Keys: r.Totals.Keys, Deleted: r.Totals.Deleted, Bytes: r.Totals.Size(), ClusterID: r.Header.ClusterID(), Lacks: r.Header.Lacks(),
 		header: r.Header,
 	}
-}
-
-const lacksPasswords = "passwords"
-
-func lacks(h *backup.Header) (missing []string) {
-	if !h.TTLs {
-		missing = append(missing, "TTLs")
-	}
-	if h.Users == nil {
-		missing = append(missing, "users")
-	} else if len(h.Users.OmittedPasswords) > 0 {
-		missing = append(missing, lacksPasswords)
-	}
-	if h.PredatesKeyspaces {
-		missing = append(missing, "keyspaces")
-	}
-	return missing
 }
 
 // createIn writes the backup to its destination.
@@ -339,9 +334,9 @@ func (s *commands) report(w *written, place string) error {
 		s.streams.Talk("deleted %s", name)
 	}
 	for _, what := range w.Lacks {
-		if what == lacksPasswords {
+		if what == backup.LacksPasswords {
 			s.streams.Talk("warning: the backup lacks the passwords of %s, which only an operator may read", listNames(w.header.Users.OmittedPasswords))
-		} else {
+		} else if !strings.HasPrefix(what, backup.LacksKeyspace) {
 			s.streams.Talk("warning: the backup lacks %s, which the version of the nodes does not report: upgrade all nodes", what)
 		}
 	}

@@ -3,6 +3,8 @@ package backup
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -28,11 +30,16 @@ func decodeRecord(e *backup.Entry) (*etcdpb.Record, error) {
 // count verifies a record of a keyspace, and counts it. Each keyspace has one with its revision.
 func (r *restored) count(e *backup.Entry) error {
 	record, err := decodeRecord(e)
-	r.countRecord(record)
+	r.countRecord(keyspace.NameOf(e.Key), record)
 	return err
 }
 
-func (r *restored) countRecord(record *etcdpb.Record) {
+// countRecord counts a record that goes into the keyspace with a name.
+func (r *restored) countRecord(name string, record *etcdpb.Record) {
+	if r.storedSizes == nil {
+		r.storedSizes = map[string]int64{}
+	}
+	r.storedSizes[name] += keyspaces.StoredSize(record)
 	if record.GetQuota() != 0 || record.GetRetentionMs() != 0 {
 		r.hasKeyspaceSettings = true
 	}
@@ -73,6 +80,16 @@ func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
 		plural.Of(r.result.Keyspaces, "keyspace"), feature.LevelKeyspaces, max(t.level, feature.LevelFirst)), upgradeHint)
 }
 
+// checkKeyspaceRoom returns an error if a keyspace does not fit into a cluster that is in use.
+func (r *restoration) checkKeyspaceRoom(ctx context.Context, replace bool) error {
+	for _, name := range slices.Sorted(maps.Keys(r.result.storedSizes)) {
+		if err := keyspaces.CheckRoom(ctx, r.streams, &r.Options, name, r.result.storedSizes[name], replace); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // restoreKeyspaces writes the keyspaces into a new cluster. The end of the restore finishes their
 // loads. Those have the ID of the restore, so a resumed restore keeps what they have.
 func (r *restoration) restoreKeyspaces(ctx context.Context, to *client.Restore) error {
@@ -98,6 +115,10 @@ func (r *restoration) loadKeyspaces(ctx context.Context, template keyspaces.Load
 	defer func() {
 		if err != nil && l.Name != "" {
 			err = fmt.Errorf("keyspace %s: %w", l.Name, err)
+		}
+		if err != nil && l.Begun() && l.Client != nil {
+			progress.End()
+			r.streams.Talk("%s", l.Abandon(ctx))
 		}
 	}()
 	for e, err := range r.from.entries(ctx, false) {

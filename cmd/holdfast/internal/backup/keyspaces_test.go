@@ -224,7 +224,74 @@ func TestUpdatesReplaceKeyspaces(t *testing.T) {
 		s.keyspace("a").RequireRaised(last)
 		after := s.keyspace("a").Summary()
 		require.Greater(t, after.Compacted, before)
-		require.Less(t, after.Revision, before+1e9)
+		require.Less(t, after.Revision, keyspace.Floor(0, uint64(time.Now().UnixMicro()))+1e6)
 	}
 	require.Len(t, s.keyspace("own").Contents(), 1)
+}
+
+// Goal: BAK-8; a backup without a closed keyspace is no success, and the last one with it stays.
+func TestBackupsNameTheKeyspacesThatTheyLack(t *testing.T) {
+	t.Parallel()
+	b, s := newBench(t, t.TempDir()), newSite(t, startCluster(t, 1, 2)...)
+	o := &createOptions{connection: s.connection, rate: "0", full: true, keep: 1, metrics: filepath.Join(t.TempDir(), "backup.prom")}
+	kept := func() (lacks []string) {
+		d, err := backup.ReadDirectory(files, b.dir)
+		require.NoError(t, err)
+		for _, f := range d.Files {
+			lacks = append(lacks, strings.Join(f.Header.Lacks(), " and "))
+		}
+		return lacks
+	}
+	a := s.keyspace("a")
+	a.Put("k", "v", 0)
+	a.Must(&etcdpb.Command{Load: &etcdpb.Load{Id: 1, Step: etcdpb.Load_REPLACE}})
+	good := s.backUp(b)
+	require.EqualValues(t, 1, good.Keys, "a replacement closes nothing")
+
+	a.Must(&etcdpb.Command{Drop: true})
+	a.Must(&etcdpb.Command{Load: &etcdpb.Load{Id: 2, Step: etcdpb.Load_BEGIN}})
+	for range 2 {
+		err := b.s.create(t.Context(), o, b.dir)
+		require.Equal(t, exit.Failure, exit.Code(err), err)
+		require.ErrorContains(t, err, `without keyspace "a"`)
+		require.Equal(t, []string{"", "keyspace a"}, kept())
+	}
+	require.NoFileExists(t, o.metrics)
+
+	s.restore(b, restoreOptions{at: filepath.Base(good.File), keyspace: "a", as: "a"})
+	require.NoError(t, b.s.create(t.Context(), o, b.dir))
+	require.Equal(t, []string{""}, kept())
+}
+
+// Goal: ETCD-15; a replacement that breaks off leaves the keyspace as it was, and says so.
+func TestFailedReplacementsKeepTheKeyspace(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, startCluster(t, 1, 2)...)
+	a := s.keyspace("a")
+	a.Put("old", "v", 0)
+	want := a.Contents()
+	r := &restoration{restoreOptions: &restoreOptions{connection: s.connection}, streams: newBench(t, t.TempDir()).s.streams}
+	r.result.countRecord("a", &etcdpb.Record{Revision: 2})
+	require.NoError(t, r.checkKeyspaceRoom(t.Context(), true))
+	r.result.storedSizes["a"] = 1 << 60
+	var refusal error
+	for attempt := 0; refusal == nil && attempt < 100; attempt++ { // A busy node may not report its disk in time.
+		refusal = r.checkKeyspaceRoom(t.Context(), true)
+	}
+	require.ErrorContains(t, refusal, "above the disk reserve node 1 has")
+
+	l := keyspaces.Loader{Client: s.client, Name: "a", Replace: true}
+	require.NoError(t, l.Add(t.Context(), &etcdpb.Record{Kv: &etcdpb.KeyValue{Key: []byte("new"), CreateRevision: 2, ModRevision: 2, Version: 1}}))
+	require.NoError(t, l.Flush(t.Context()))
+	require.Equal(t, want, a.Contents())
+	require.True(t, a.Summary().Replacing)
+
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	state := l.Abandon(interrupted)
+	require.NotContains(t, state, "serves no clients")
+	for a.Summary().Replacing { // A busy machine may need more time than Abandon allows.
+		l.Abandon(interrupted)
+	}
+	require.Equal(t, want, a.Contents())
 }

@@ -71,7 +71,9 @@ func (k *Keyspace) Records(ctx context.Context, add func(*etcdpb.Record) error) 
 		return nil
 	}
 	next := "--at selects an earlier backup"
-	if len(names) > 0 {
+	if slices.Contains(k.Header().OmittedKeyspaces, k.name) {
+		next = "the keyspace was being imported or restored at that time; " + next
+	} else if len(names) > 0 {
 		slices.Sort(names)
 		next = "it has " + listNames(names) + "; " + next
 	}
@@ -104,7 +106,7 @@ func (r *restoration) restoreKeyspace(ctx context.Context) error {
 	from := &Keyspace{r.from, r.keyspace}
 	r.streams.Talk("checking %s", plural.Of(len(r.from.chain), "file"))
 	err := from.Records(ctx, func(record *etcdpb.Record) error {
-		r.result.countRecord(record)
+		r.result.countRecord(r.as, record)
 		return keyspace.CheckLoaded(record)
 	})
 	if exit.Code(err) == exit.NotFound {
@@ -114,6 +116,9 @@ func (r *restoration) restoreKeyspace(ctx context.Context) error {
 		return unusable{err}
 	}
 	if err := r.checkKeyspaceLevel(ctx); err != nil {
+		return err
+	}
+	if err := r.checkKeyspaceRoom(ctx, r.replace); err != nil {
 		return err
 	}
 	r.streams.Talk("restoring keyspace %s, of %s", r.keyspace, r.result.Time.Format(time.RFC3339))
@@ -137,7 +142,7 @@ func (r *restoration) restoreKeyspace(ctx context.Context) error {
 		return rejection("keyspace "+r.as+" has keys or leases", "--replace deletes them, and --as NAME restores under another name")
 	case err != nil && l.Begun():
 		progress.End()
-		r.streams.Talk("keyspace %s may serve no clients until the restore has been repeated", r.as)
+		r.streams.Talk("%s", l.Abandon(ctx))
 	}
 	return err
 }

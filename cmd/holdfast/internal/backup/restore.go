@@ -71,7 +71,7 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	c.Flags().BoolVar(&o.skipTTLs, "skip-ttls", false, "restore expiring keys as permanent ones")
 	c.Flags().StringVar(&o.keyspace, "keyspace", "", "restore only this keyspace of etcd's API")
 	c.Flags().StringVar(&o.as, "as", "", "restore the keyspace under this name")
-	c.Flags().BoolVar(&o.replace, "replace", false, "delete the keys and leases that the keyspace has now")
+	c.Flags().BoolVar(&o.replace, "replace", false, "replace the keys and leases that the keyspace has now, once the new ones are complete")
 	config.Argument(c.Flags(), "keyspace", "as", "replace", "at", "update", "from-cluster", "skip-users", "skip-ttls")
 	return c
 }
@@ -103,6 +103,8 @@ type restored struct {
 	hasKeyspaceSettings bool
 	// largestValue is the size of the largest value in a keyspace.
 	largestValue int
+	// storedSizes has the disk space that each keyspace needs.
+	storedSizes map[string]int64
 }
 
 // restoration is one run of `backup restore`.
@@ -297,6 +299,14 @@ const upgradeHint = "upgrade its nodes, and run `holdfast cluster upgrade`"
 func (r *restoration) prepare(ctx context.Context, found contents, changed func(role, name string) bool) (*userPlan, error) {
 	if err := r.checkKeyspaceLevel(ctx); err != nil {
 		return nil, err
+	}
+	if r.restoreOptions.update {
+		if err := r.checkKeyspaceRoom(ctx, true); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range r.from.header().OmittedKeyspaces {
+		r.warn("the backup lacks keyspace %s, which was being imported or restored: --keyspace with --at restores it from another backup", name)
 	}
 	switch expiring := style.CountOf(found.expiring, "key"); {
 	case !r.from.header().TTLs:

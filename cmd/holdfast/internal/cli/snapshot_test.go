@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"fmt"
@@ -148,7 +149,7 @@ func (p *program) interruptLoad(line string) {
 			return testnode.Drop
 		}
 	}
-	p.fail(p.t, exit.Unknown, "may serve no clients", strings.Fields(line)...)
+	p.fail(p.t, exit.Unknown, "repeat the import", strings.Fields(line)...)
 	p.fault = nil
 }
 
@@ -190,6 +191,7 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 		require.Equal(t, want, k.Contents())
 		k.RequireRaised(spoiled)
 		p.interruptLoad("import --keyspace k --replace " + file)
+		require.Equal(t, want, k.Contents())
 	}
 	require.Equal(t, revision, other.Summary().Revision)
 	require.Equal(t, "new\n", p.output("get native"))
@@ -268,4 +270,34 @@ func TestRandomRestoresOfOneKeyspace(t *testing.T) {
 		require.Greater(t, p.keyspace(to).Summary().Compacted, revision, line)
 	}
 	require.Positive(t, unfinished)
+}
+
+// k3s stores each snapshot in a zip archive of its own.
+func TestZippedSnapshotsAreImported(t *testing.T) {
+	p := offline(t)
+	_, plain := recordedSnapshot(t)
+	zipped := func(names ...string) string {
+		var archive bytes.Buffer
+		w := zip.NewWriter(&archive)
+		for _, name := range names {
+			f, err := w.Create(name)
+			require.NoError(t, err)
+			_, err = io.WriteString(f, plain)
+			require.NoError(t, err)
+		}
+		require.NoError(t, w.Close())
+		return archive.String()
+	}
+	p.input = zipped("on-demand-server-1")
+	for _, source := range []string{"-", testnode.File(t, "snapshot.zip", p.input)} {
+		require.Contains(t, p.output("import --keyspace k --dry-run "+source), "would import 6 keys and 1 lease")
+	}
+	damaged := []byte(p.input)
+	damaged[len(damaged)/2] ^= 1
+	for input, message := range map[string]string{
+		zipped("a", "b"): "has 2 files", p.input[:len(p.input)/2]: "truncated or damaged", string(damaged): "unpack the zip archive",
+	} {
+		p.input = input
+		p.fail(t, exit.Denied, message, "import", "--keyspace", "k", "--dry-run", "-")
+	}
 }

@@ -61,6 +61,9 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 		if err := checkValueSize(ctx, conn, checked.largestValue); err != nil {
 			return err
 		}
+		if err := keyspaces.CheckRoom(ctx, s.streams, conn, source.keyspace, checked.storedSize, source.replace); err != nil {
+			return err
+		}
 	}
 	if err := source.users.check(ctx, s.streams, conn, source.replace); err != nil {
 		return err
@@ -115,7 +118,6 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 	}
 	progress.End()
 	what := "import " + source.name + " into keyspace " + l.Name
-	const closed = "until then the keyspace may serve no clients"
 	switch {
 	case errors.Is(unwritten, keyspaces.ErrNotEmpty):
 		return exit.With(exit.Denied, fmt.Errorf("cannot %s: %w (nothing was written)", what, unwritten),
@@ -130,7 +132,7 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 		} else if unwritten != nil {
 			err = conn.Classify(unwritten)
 		}
-		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import; "+closed)
+		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import; "+l.Abandon(ctx))
 	case source.replace:
 		s.streams.Talk("note: the file has revision %d, which was raised so that clients discard their caches; the keys have kept theirs", dumped)
 	case source.revision > dumped:

@@ -92,8 +92,8 @@ func (u *userImport) check(ctx context.Context, streams *style.Streams, conn *co
 	return nil
 }
 
-// apply replaces the users while the keyspace is closed. A load that is refused thus changes no
-// user, and the new keys are never served under the old rules.
+// apply replaces the users just before the last step of the load. A load that is refused thus
+// changes no user, and the new keys are never served under the old rules.
 func (u *userImport) apply(ctx context.Context, l *keyspaces.Loader) error {
 	if u == nil {
 		return nil

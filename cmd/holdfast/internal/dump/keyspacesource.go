@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -25,6 +26,7 @@ type keyspaceSource struct {
 	leases       int
 	revision     int64
 	largestValue int
+	storedSize   int64
 	// known has the leases that have been seen so far.
 	known    map[int64]leaseOrigin
 	attached map[int64]leaseSize
@@ -102,6 +104,7 @@ func (s *keyspaceSource) admit(r *etcdpb.Record) (records []*etcdpb.Record, err 
 		s.keys++
 		s.largestValue = max(s.largestValue, len(r.Kv.Value))
 	}
+	s.storedSize += keyspaces.StoredSize(r)
 	s.revision = max(s.revision, r.Revision, r.Kv.GetModRevision())
 	return append(records, r), s.attach(r.Kv)
 }

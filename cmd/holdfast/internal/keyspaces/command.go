@@ -62,6 +62,9 @@ type listed struct {
 	Quota        int64  `json:"quota"`
 	RetentionMs  int64  `json:"retention_ms"`
 	Full         bool   `json:"full"`
+	// Replacing is set while new contents are being loaded, which have ReplacementBytes so far.
+	Replacing        bool  `json:"replacing,omitempty"`
+	ReplacementBytes int64 `json:"replacement_bytes,omitempty"`
 	// SharesWith names the other keyspaces of its partition, in a sharded cluster.
 	SharesWith []string `json:"shares_partition_with,omitempty"`
 }
@@ -89,7 +92,8 @@ func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
 			for _, k := range reply.Summaries {
 				if name == "" || k.Name == name {
 					all = append(all, listed{
-						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full, nil,
+						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full,
+						k.Replacing, k.ReplacementBytes, nil,
 					})
 				}
 			}
@@ -125,9 +129,9 @@ func (s *commands) listCommand() *cobra.Command {
 		Short: "List keyspaces",
 		Long: "List the keyspaces that have been served or written to. SIZE counts the current keys and values, and HISTORY what\n" +
 			"a compaction can free. A keyspace is FULL while the two reach its QUOTA, and RETENTION is how long it keeps its\n" +
-			"history. A keyspace that is LOADING serves no clients until its import or update has finished. SHARES WITH\n" +
-			"names the other keyspaces of its partition, with which it competes for one log and one leader. With -o raw only the\n" +
-			"names are printed.",
+			"history. A keyspace that is LOADING serves no clients until its import or restore has finished, unless that is a\n" +
+			"replacement. SHARES WITH names the other keyspaces of its partition, with which it competes for one log and one\n" +
+			"leader. With -o raw only the names are printed.",
 		Example: "  holdfast keyspace list",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -155,6 +159,16 @@ func noteSharing(all []listed) {
 	}
 }
 
+func (k *listed) loading() string {
+	switch {
+	case k.Loading:
+		return "yes"
+	case k.Replacing:
+		return "replacement, " + style.Size(k.ReplacementBytes)
+	}
+	return ""
+}
+
 // sharing names the first few keyspaces of SharesWith.
 func (k *listed) sharing() string {
 	const most = 3
@@ -180,7 +194,7 @@ func (s *commands) print(all []listed) error {
 		return style.Table(s.streams.Out, header, func(row func(cells ...any)) {
 			for _, k := range all {
 				row(k.Name, style.NonZero(k.Partition), k.Revision, style.NonZero(uint64(k.Compacted)), style.Count(k.Keys), style.Count(k.Leases),
-					style.Size(k.Bytes), style.Size(k.HistoryBytes), formatQuota(k.Quota), formatRetention(k.RetentionMs), yes[k.Full], yes[k.Loading], k.sharing())
+					style.Size(k.Bytes), style.Size(k.HistoryBytes), formatQuota(k.Quota), formatRetention(k.RetentionMs), yes[k.Full], k.loading(), k.sharing())
 			}
 		})
 	}
@@ -192,7 +206,7 @@ func (s *commands) dropCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drop NAME",
 		Short: "Delete all keys and leases of a keyspace",
-		Long: "Delete all keys and leases of a keyspace, and its history. Its watches end as compacted. The empty keyspace stays in\n" +
+		Long: "Delete all keys and leases of a keyspace, and its history. The streams of its clients end. The empty keyspace stays in\n" +
 			"the list, with its revision and its settings. Without --accept-data-loss, the command only says what would be\n" +
 			"lost. It exits with 3 if there is no such keyspace.",
 		Example: "  holdfast keyspace drop staging --accept-data-loss",

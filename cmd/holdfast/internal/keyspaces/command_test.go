@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // The keyspaces of an unsharded cluster have partition 0, and nothing to choose.
@@ -18,4 +21,15 @@ func TestListNamesKeyspacesThatShareAPartition(t *testing.T) {
 		got = append(got, k.sharing())
 	}
 	require.Equal(t, []string{"c", "", "a", "", "", "g, h, i and 1 more"}, got)
+}
+
+// One full disk is one failed node, so only a majority of the keyspace's replicas needs room.
+func TestALoadNeedsRoomOnAMajority(t *testing.T) {
+	node := func(id, partition, free uint64) nodestatus.Report {
+		disk := &kvpb.DiskUsage{Size: 1000, Free: free, Reserve: 100}
+		return nodestatus.Report{Status: &kvpb.NodeStatus{Node: id, Groups: []*kvpb.GroupStatus{{Group: partition}}, Disk: disk}}
+	}
+	reports := []nodestatus.Report{node(1, 2, 50), node(2, 2, 300), node(3, 2, 900), node(4, 1, 0), {}}
+	require.Empty(t, lackingRoom(reports, 2, 200))
+	require.Equal(t, []string{"node 1 has 0 B free", "node 2 has 200 B free"}, lackingRoom(reports, 2, 201))
 }

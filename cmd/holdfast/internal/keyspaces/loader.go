@@ -71,8 +71,8 @@ func CheckValueSize(size int, level uint32) error {
 		style.Size(int64(size)), feature.LevelQuotas, level), "upgrade its nodes, and run `holdfast cluster upgrade`")
 }
 
-// Loader fills one keyspace, which serves no clients meanwhile. It sends nothing before it has a
-// full command, so a small input with a mistake changes nothing.
+// Loader fills one keyspace, which serves its previous keys meanwhile, or else no clients. It sends
+// nothing before it has a full command, so a small input with a mistake changes nothing.
 type Loader struct {
 	// Client reaches a cluster that is in use. A cluster that is being restored needs Restore
 	// instead, which takes an encoded command and returns the encoded reply.
@@ -93,14 +93,13 @@ type Loader struct {
 	size    int
 }
 
-// Begun reports whether the keyspace has been closed to clients for this load.
+// Begun reports whether the keyspace has accepted the first step of this load.
 func (l *Loader) Begun() bool { return l.begun }
 
 // Add adds a record. A lease must precede its keys.
 func (l *Loader) Add(ctx context.Context, r *etcdpb.Record) error {
 	if l.RaiseRevision && r.Revision != 0 {
-		// The keyspace also stays above its own revision, but only the source's needs the gap of a
-		// floor. If every load added it to the keyspace's revision, that would outrun the clock.
+		// The keyspace also stays above its own revision.
 		r.Revision = keyspace.Floor(r.Revision, uint64(max(time.Now().UnixMicro(), 0)))
 	}
 	size := proto.Size(r)
@@ -139,6 +138,25 @@ func (l *Loader) Finish(ctx context.Context) (revision int64, err error) {
 		return 0, err
 	}
 	return l.step(ctx, &etcdpb.Load{Step: etcdpb.Load_FINISH})
+}
+
+// abandonTimeout bounds how long a command that has failed, or was interrupted, goes on.
+const abandonTimeout = 5 * time.Second
+
+// Abandon ends a load that has failed, and says in what state that leaves the keyspace.
+func (l *Loader) Abandon(ctx context.Context) (state string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
+	defer cancel()
+	_, notCanceled := l.step(ctx, &etcdpb.Load{Step: etcdpb.Load_CANCEL})
+	reply, err := etcd.Send(ctx, l.Client, l.Name, &etcdpb.Query{Summary: true})
+	switch {
+	case err != nil || len(reply.Summaries) != 1:
+	case reply.Summaries[0].Loading:
+		return "keyspace " + l.Name + " serves no clients until the command has been repeated"
+	case notCanceled == nil:
+		return "keyspace " + l.Name + " still has its previous keys, and serves them"
+	}
+	return "`holdfast keyspace list` shows whether keyspace " + l.Name + " serves its clients"
 }
 
 func (l *Loader) step(ctx context.Context, load *etcdpb.Load) (revision int64, err error) {

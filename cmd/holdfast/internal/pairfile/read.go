@@ -214,7 +214,7 @@ func (r *Reader) read(emit func(Pair) error) error {
 
 // otherFormats are files that are mistaken for CSV, by their first bytes.
 var otherFormats = []struct{ magic, what string }{
-	{"PK\x03\x04", "this is a workbook (.xlsx, .ods) or a zip archive: save the sheet as CSV, or unpack the archive"},
+	{"PK\x03\x04", "this is a workbook (.xlsx, .ods) or a zip archive: save the sheet as CSV, or unpack the archive; a snapshot of etcd needs --keyspace"},
 	{"\xd0\xcf\x11\xe0", "this is an Excel workbook (.xls): save the sheet as CSV"},
 	{"\x28\xb5\x2f\xfd", "this is compressed with zstd: unpack it with zstd -d"},
 	{"\xfd7zXZ\x00", "this is compressed with xz: unpack it with xz -d"},
