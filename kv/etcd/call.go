@@ -20,6 +20,10 @@ import (
 type call struct {
 	*space
 	from service.Origin
+	// request is set once a call with a single request has received it. bytes is the size of what the
+	// call has exchanged with the keyspace.
+	request any
+	bytes   int
 }
 
 // permissions checks what a request requires.
@@ -160,6 +164,7 @@ func (c *call) execute(ctx context.Context, req request) (r reply, err error) {
 		}
 		return err
 	})
+	c.bytes += len(op.Value) + r.bytes
 	if exceedsLevel(len(op.Value), r, err) {
 		return reply{}, errLimitsNeedLevel
 	}

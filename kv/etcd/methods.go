@@ -43,6 +43,7 @@ func unary[Request, Response any](handle func(*call, context.Context, *Request) 
 		if err := receive(req); err != nil {
 			return nil, err
 		}
+		c.request = req
 		return handle(c, ctx, req)
 	}}
 }
@@ -92,13 +93,13 @@ var refused = []struct{ service, methods, paths, refusal string }{
 	{"etcdserverpb.Cluster", "MemberAdd MemberPromote", "cluster/member/add cluster/member/promote", "start a node with `holdfast server --join`"},
 	{"etcdserverpb.Cluster", "MemberRemove", "cluster/member/remove", "use `holdfast cluster remove`"},
 	{"etcdserverpb.Cluster", "MemberUpdate", "cluster/member/update", "restart the node with `holdfast server --advertise`"},
-	{"etcdserverpb.Maintenance", "MoveLeader", "maintenance/transfer-leadership", "use `holdfast cluster transfer-leader`"},
+	{"etcdserverpb.Maintenance", "MoveLeader", "maintenance/transfer-leadership", "a node transfers its leaderships by itself when it is stopped, and when it is slow"},
 	{"etcdserverpb.Maintenance", "Hash HashKV", "maintenance/hash maintenance/hashkv", "replicas compare their states by themselves, and `holdfast check cluster` reports the result"},
 	{"etcdserverpb.Maintenance", "Downgrade", "maintenance/downgrade", "`holdfast cluster upgrade` controls the feature level"},
 	{"etcdserverpb.Auth", "AuthEnable AuthDisable", "auth/enable auth/disable", "`holdfast server --tls-dir` enables authentication"},
 	{
 		"etcdserverpb.Auth", "UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole " +
-			"RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission", "auth/user/ auth/role/", "use `holdfast access`",
+			"RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission", "auth/user/ auth/role/", "`holdfast access` manages the users of a sharded cluster with --tls-dir",
 	},
 }
 
@@ -123,6 +124,7 @@ func (sp *space) serveUnary(ctx context.Context, m *method, receive func(any) er
 	c, err := sp.begin(ctx, m)
 	if err == nil {
 		resp, err = m.unary(c, ctx, receive)
+		c.log(m, err, time.Since(began))
 	}
 	sp.count(ctx, m, err, time.Since(began))
 	return resp, err
@@ -138,7 +140,9 @@ func (sp *space) serveStream(ctx context.Context, m *method, stream messages) (e
 	if err != nil {
 		return streamError(ctx, err)
 	}
-	return m.stream(c, ctx, stream)
+	err = m.stream(c, ctx, stream)
+	c.log(m, err, time.Since(began))
+	return err
 }
 
 // register registers the methods with gRPC, under etcd's names.

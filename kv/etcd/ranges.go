@@ -95,6 +95,7 @@ func forGRPC(resp any, err error) (any, error) {
 func (c *call) rangeStream(ctx context.Context, s messages) error {
 	req := &etcdpb.RangeRequest{}
 	err := s.RecvMsg(req)
+	c.request = req
 	switch {
 	case err != nil:
 		return err

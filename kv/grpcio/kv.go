@@ -180,7 +180,9 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		return resp
 	}
 	err := k.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: req.Kind, Bytes: requestBytes(req)}, func(ctx context.Context) service.Result {
+		began := time.Now()
 		resp = k.onLeader(ctx, req)
+		k.logRequest(ctx, req, resp, time.Since(began))
 		if call != nil && auth.NeedsAmending(req) {
 			resp = call.Amend(req, resp)
 		}

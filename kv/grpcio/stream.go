@@ -181,7 +181,8 @@ func (s *clientStream) read() error {
 }
 
 // execute passes requests to the node, on the loop, or rejects all of them if shed is set. The
-// latency of one request of each batch is measured.
+// latency of one request of each batch is measured. The request log sees that one, and all that may
+// be expensive.
 func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 	<-s.posted
 	m := s.kv.cfg.Metrics
@@ -216,10 +217,15 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 				reply = func(resp *kvpb.Response) { rest(s.call.Amend(req, resp)) }
 			}
 		}
-		if i == 0 && m != nil && c != classWatch {
+		sampled := i == 0
+		if c != classWatch && (sampled || c == classScan || size > 0 || administersKeyspace(req)) {
 			begin, rest := time.Now(), reply
 			reply = func(resp *kvpb.Response) {
-				m.Latency(req.Kind, time.Since(begin))
+				took := time.Since(begin)
+				if sampled {
+					m.Latency(req.Kind, took)
+				}
+				s.kv.logRequest(s.stream.Context(), req, resp, took)
 				rest(resp)
 			}
 		}

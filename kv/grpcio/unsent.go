@@ -15,6 +15,9 @@ type callConn struct {
 
 func callConnOf(ctx context.Context) callConn { return callConn{connOf(ctx), ctx} }
 
+// Address implements service.Conn. It is empty for the node's own client.
+func (c callConn) Address() string { return addressOf(c.ctx) }
+
 // Enqueue implements service.Conn.
 func (c callConn) Enqueue(size int) bool {
 	return c.conn == nil || size < service.LargeBytes || !c.speaksGRPC.Load() || intake.Enqueue(c.ctx, size)

@@ -166,6 +166,7 @@ func (s *schedule) beginTurn(keys [][]byte, received time.Time) (t turn, errText
 // endTurn learns from a reply whether the cluster is available. A quick failure says nothing about
 // that, and does not hold up the pipeline either.
 func (s *schedule) endTurn(t *turn, r *reply) {
+	s.log(t, r)
 	if !r.isUnavailable() && !bytes.HasPrefix(r.data, []byte("-UNKNOWN ")) {
 		s.outages.succeeded(t.keys, t.received)
 		return
@@ -176,6 +177,21 @@ func (s *schedule) endTurn(t *turn, r *reply) {
 	if now := time.Now(); now.Sub(t.began) > s.outages.timeout/2 {
 		s.outages.timedOut(t.keys, t.received, now)
 	}
+}
+
+// log passes a turn to the request log. A reply may quote a value, so only its kind is logged.
+func (s *schedule) log(t *turn, r *reply) {
+	s.conn.server.cfg.Service.RequestLog().Finished(time.Since(t.began), len(r.data), func() service.LoggedRequest {
+		logged := service.LoggedRequest{Method: "Redis", Outcome: "OK"}
+		logged.Address = s.conn.raw.RemoteAddr().String()
+		if bytes.HasPrefix(r.data, []byte("-")) {
+			logged.Outcome = "error"
+		}
+		if len(t.keys) > 0 {
+			logged.Key = t.keys[0]
+		}
+		return logged
+	})
 }
 
 // inTurn calls f with the deadline of a turn, unless it writes an error to r instead. f must write

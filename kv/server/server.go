@@ -353,7 +353,7 @@ func (s *Server) serviceConfig() service.Config {
 		}
 		return open(ctx, address)
 	}
-	cfg := service.Config{Guard: s.guard, Client: client.Config{
+	cfg := service.Config{Guard: s.guard, RequestLog: service.NewRequestLog(s.log), Client: client.Config{
 		Endpoints: endpoints, Dialer: s.secure.Open(direct, 0, dial.DeadAfter),
 		Local: func(ctx context.Context) client.Stream { return s.kv.LocalStream(ctx) }, // not before the first call
 	}}

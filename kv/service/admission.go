@@ -58,6 +58,8 @@ type Conn interface {
 	// Disconnected reports whether the connection is closed. That tells a client that has lost its
 	// connection from one that has canceled a call.
 	Disconnected() bool
+	// Address returns where the client has connected from.
+	Address() string
 }
 
 // Request describes a request to an Admission.

@@ -39,7 +39,11 @@ func (s *Service) Batch(ctx context.Context, from Origin, items []core.Item) (re
 	for _, op := range ops {
 		call.Bytes += OpBytes + op.SizeVT()
 	}
-	err = s.Execute(ctx, from, call, func(ctx context.Context, x *Execution) error {
+	var first kvop.Range
+	if len(ops) > 0 {
+		first.From = ops[0].Key
+	}
+	err = s.executeLogged(ctx, from, call, call.Kind.String(), first, func(ctx context.Context, x *Execution) error {
 		if err := checkNotReserved(ops); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -22,6 +23,9 @@ type Origin struct {
 	// already cut off. Such a client has not moved to another node by itself.
 	Returned func()
 }
+
+// Requester returns who makes the call, for the log.
+func (o *Origin) Requester() Requester { return Requester{Address: o.Conn.Address(), Caller: o.Caller} }
 
 // Call describes a call that is executed with the node's own client.
 type Call struct {
@@ -165,3 +169,21 @@ type withoutDeadline struct{ context.Context }
 
 // Deadline implements context.Context.
 func (withoutDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
+
+// executeLogged is Execute for a call on keys, which is logged if it is slow or expensive.
+func (s *Service) executeLogged(ctx context.Context, from Origin, call Call, method string, keys kvop.Range, run func(context.Context, *Execution) error) error {
+	began := time.Now()
+	bytes := call.Bytes
+	err := s.Execute(ctx, from, call, func(ctx context.Context, x *Execution) error {
+		defer func() { bytes += x.Result.Bytes }()
+		return run(ctx, x)
+	})
+	s.cfg.RequestLog.Finished(time.Since(began), bytes, func() LoggedRequest {
+		code := kvpb.Code_OK
+		if err != nil {
+			code = Classify(err, nil).ResponseCode()
+		}
+		return LoggedRequest{Requester: from.Requester(), Method: method, Outcome: code.String(), Key: keys.From, End: keys.To}
+	})
+	return err
+}

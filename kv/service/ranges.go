@@ -38,7 +38,7 @@ func (s *Service) List(ctx context.Context, from Origin, spec client.ListSpec) (
 		Request:     Request{Kind: kvpb.RequestKind_RANGE, Bytes: specBytes(&spec)},
 		Permissions: func(p *auth.Permit) error { return p.CheckRange(spec.Range(), auth.Read) },
 	}
-	err = s.Execute(ctx, from, call, func(ctx context.Context, x *Execution) (err error) {
+	err = s.executeLogged(ctx, from, call, "List", spec.Range(), func(ctx context.Context, x *Execution) (err error) {
 		select {
 		case s.lists <- struct{}{}:
 			defer func() { <-s.lists }()
@@ -63,7 +63,7 @@ func (s *Service) DeleteRange(ctx context.Context, from Origin, spec client.List
 		Request:     Request{Kind: kvpb.RequestKind_TXN, Bytes: OpBytes + specBytes(&spec), Wait: maxRangeDeleteTime},
 		Permissions: func(p *auth.Permit) error { return CheckRangeDelete(p, spec.Range()) },
 	}
-	err = s.Execute(ctx, from, call, func(ctx context.Context, x *Execution) (err error) {
+	err = s.executeLogged(ctx, from, call, "DeleteRange", spec.Range(), func(ctx context.Context, x *Execution) (err error) {
 		select {
 		case s.rangeDeletes <- struct{}{}:
 			defer func() { <-s.rangeDeletes }()

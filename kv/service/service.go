@@ -27,6 +27,8 @@ type Config struct {
 	AttemptTimeout time.Duration
 	// Guard knows the users. It is nil if the node is insecure.
 	Guard *auth.Guard
+	// RequestLog may be nil.
+	RequestLog *RequestLog
 }
 
 // FrontEnd is a front end with connections of its own.

@@ -25,6 +25,7 @@ type fakeConn struct{ unsent int }
 func (c *fakeConn) AddUnsent(bytes int) { c.unsent += bytes }
 func (c *fakeConn) Unsent() int         { return c.unsent }
 func (c *fakeConn) Enqueue(int) bool    { return true }
+func (c *fakeConn) Address() string     { return "client" }
 func (c *fakeConn) Disconnected() bool  { return false }
 
 // withoutCluster returns a service whose cluster does not answer, and a front end for it. The user
