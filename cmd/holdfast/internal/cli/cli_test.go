@@ -440,7 +440,7 @@ func TestConfigShowRejectsWhatTheCommandRejects(t *testing.T) {
 	for line, flag := range map[string]string{
 		"--heartbeat 300ms": "--heartbeat", "--heartbeat -1s": "--heartbeat", "--election-timeout 60ms": "--election-timeout",
 		"--election-timeout 25h": "--election-timeout", "--dead-after 1s": "--dead-after", "--max-clock-drift -1": "--max-clock-drift",
-		"--compact-size 64XB": "--compact-size", "--memory-limit 2G": "--memory-limit", "--cache-size 1KiB": "--cache-size", "--partitions 2000": "--partitions",
+		"--compact-size 64XB": "--compact-size", "--memory-limit 2X": "--memory-limit", "--cache-size 1KiB": "--cache-size", "--partitions 2000": "--partitions",
 		"--replicas 0": "--replicas", "--weight 0": "--weight", "--log-level verbose": "--log-level", "--log-format xml": "--log-format",
 		"--peers 127.0.0.1:1": "--peers", "--peers 4294967296=a:1": "--peers", "--join nowhere": "--join", "--new=perhaps": "--new", "--cluster=": "--cluster",
 		"--listen nowhere": "--listen", "--metrics-addr 127.0.0.1:x": "--metrics-addr", "--id 4294967296": "--id", "--data=": "--data",
