@@ -91,7 +91,7 @@ func forGRPC(resp any, err error) (any, error) {
 }
 
 // rangeStream sends the keys of a range as they are read. Only the last response has the header,
-// the count and more.
+// the count and more. As in etcd, no response is without keys unless it is the only one.
 func (c *call) rangeStream(ctx context.Context, s messages) error {
 	req := &etcdpb.RangeRequest{}
 	err := s.RecvMsg(req)
@@ -107,8 +107,8 @@ func (c *call) rangeStream(ctx context.Context, s messages) error {
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
 	}
 	last, err := c.readRange(ctx, req, func(read *keyspace.RangeRead) error {
-		switch part := read.Take(); {
-		case len(part.Keys) == 0:
+		switch part, ok := read.Take(); {
+		case !ok:
 			return nil
 		case !c.from.Queue(part.Size(), allowance):
 			return errOverloaded

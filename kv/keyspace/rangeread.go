@@ -12,8 +12,10 @@ type RangeRead struct {
 	// came from an earlier one.
 	index  uint64
 	behind bool
-	// keys has the pages of a range that needs no sorting, and bytes is their size.
+	// keys has the pages of a range that needs no sorting. held counts their keys, and bytes is their
+	// size.
 	keys  []EncodedKeys
+	held  int64
 	bytes int
 	// taken is set once Take has returned a key.
 	taken bool
@@ -75,6 +77,7 @@ func (r *RangeRead) keep(page EncodedKeys) {
 	}
 	if n > 0 {
 		r.keys = append(r.keys, keys)
+		r.held += n
 		r.bytes += len(page)
 	}
 }
@@ -82,13 +85,20 @@ func (r *RangeRead) keep(page EncodedKeys) {
 // Bytes returns the approximate memory of the keys and values that the read holds.
 func (r *RangeRead) Bytes() int { return r.bytes + r.cursor.bytes }
 
-// Take removes and returns the keys that are certain to be the next ones of the response.
-func (r *RangeRead) Take() EncodedRange {
-	part := EncodedRange{Rest: &etcdpb.RangeResponse{}, Keys: r.keys}
-	r.taken = r.taken || len(r.keys) > 0
-	r.keys = nil
-	r.bytes = 0
-	return part
+// Take removes and returns the next keys of the response, if there are any. It always leaves one,
+// because the remaining pages may have none. Kubernetes stops reading a stream at its last key, and
+// expects the revision and the count in the same message.
+func (r *RangeRead) Take() (part EncodedRange, ok bool) {
+	if r.held <= 1 {
+		return part, false
+	}
+	rest := EncodedRange{Rest: &etcdpb.RangeResponse{}, Keys: r.keys}
+	part, _ = rest.Cut(r.held - 1)
+	r.keys = []EncodedKeys{rest.Keys[0]}
+	r.held = 1
+	r.bytes = len(r.keys[0])
+	r.taken = true
+	return part, true
 }
 
 // Response returns the response without the keys that were taken. The read must be done.

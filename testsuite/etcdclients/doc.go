@@ -13,6 +13,6 @@
 //	ECLI-4  The commands of etcdctl work, or say that they are not served.
 //	ECLI-5  The validators of etcd's robustness suite accept the histories of its traffic, while
 //	        nodes are killed and restarted.
-//	ECLI-6  Kubernetes' tests of its storage layer pass.
+//	ECLI-6  Kubernetes' tests of its storage layer pass, and that layer lists in pages of any size.
 //	ECLI-7  kube-apiserver and Patroni keep working while nodes are killed and restarted.
 package etcdclients

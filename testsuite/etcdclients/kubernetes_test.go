@@ -26,8 +26,21 @@ const (
 	storageTests    = 70
 )
 
+// pagesTest is the test that testdata/pages adds to the storage layer.
+const pagesTest = "TestPagesEndOnHoldfastsBoundaries"
+
 // ECLI-6.
 func TestKubernetesStorageTestsPass(t *testing.T) {
+	runStorageTests(t, storageTests, "-skip="+pagesTest)
+}
+
+// ECLI-6.
+func TestKubernetesListsInPages(t *testing.T) {
+	runStorageTests(t, 1, "-run="+pagesTest)
+}
+
+// runStorageTests runs some tests in a copy of the storage layer, and expects that many to pass.
+func runStorageTests(t *testing.T, want int, selection string) {
 	requireNightly(t)
 	dir := t.TempDir()
 	module := parse[struct{ Dir string }](t, tool{t, []string{"go", "-C", dir}}.must("mod", "download", "-json", apiserverModule))
@@ -35,19 +48,20 @@ func TestKubernetesStorageTestsPass(t *testing.T) {
 	storage := filepath.Join(dir, "pkg/storage/etcd3")
 	require.NoError(t, os.RemoveAll(filepath.Join(storage, "testserver")))
 	require.NoError(t, os.CopyFS(filepath.Join(storage, "testserver"), os.DirFS("testdata/testserver")))
+	require.NoError(t, os.CopyFS(storage, os.DirFS("testdata/pages")))
 
 	var addresses, output strings.Builder
 	for range 20 {
 		fmt.Fprintf(&addresses, "%s,%s ", testport.Address(t), testport.Address(t))
 	}
 	err := process.Run(t.Context(), process.Command{
-		Argv: []string{"go", "test", "-mod=mod", "-vet=off", "-count=1", "-timeout=30m", "-v", "."},
+		Argv: []string{"go", "test", "-mod=mod", "-vet=off", "-count=1", "-timeout=30m", "-v", selection, "."},
 		Env:  append(os.Environ(), "TESTSERVER_PROGRAM="+*program, "TESTSERVER_ADDRESSES="+addresses.String()),
 		Dir:  storage, Stdout: &output, Stderr: &output,
 	})
-	if passed := strings.Count(output.String(), "\n--- PASS: "); err != nil || passed != storageTests {
+	if passed := strings.Count(output.String(), "\n--- PASS: "); err != nil || passed != want {
 		t.Log(regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`).ReplaceAllString(output.String(), ""))
-		t.Errorf("%d of %d tests have passed: %v", passed, storageTests, err)
+		t.Errorf("%d of %d tests have passed: %v", passed, want, err)
 	}
 }
 
