@@ -27,10 +27,11 @@ type churnEvent struct {
 // size includes the unused capacity of churn.events, and what has been trimmed from its front.
 func (e *churnEvent) size() int { return 64 + len(e.key) }
 
-// forgetCounts discards the churn and the censuses.
+// forgetCounts discards the churn, the censuses, and what an index knows of the history.
 func (k *space) forgetCounts() {
 	k.churn = churn{since: k.revision}
 	k.censuses = &censuses{}
+	k.history = &historyID{}
 }
 
 // add notes a change that creates or deletes its key.

@@ -65,6 +65,8 @@
 //	ETCD-13 A cached record equals that of the engine, or the write that the batch is about to make.
 //	ETCD-14 All pages of a range are read at one revision, from replicas that have applied at least
 //	        as much as the one that has served the first page.
-//	ETCD-15 From feature.LevelReplacement on, a load changes nothing that clients can see in a
+//	ETCD-15 Queries for a small share of the changes read the others once between them, as long as
+//	        their HistoryIndex has room.
+//	ETCD-16 From feature.LevelReplacement on, a load changes nothing that clients can see in a
 //	        keyspace with keys or leases, until its last step replaces all of them.
 package keyspace

@@ -14,7 +14,11 @@ func (s *Set) Freeze(name []byte, blockKeys int) *Set {
 	copied.cache = k.cache.frozen()
 	copied.churn = k.churn
 	copied.censuses = k.censuses
+	copied.history = k.history
 	copied.counting = &countLimits{blockKeys: int64(max(blockKeys, 1)), bytes: s.countShare() / maxCensuses}
 	frozen.all = []*space{copied}
 	return frozen
 }
+
+// UseIndex makes the queries of a frozen set use an index, and add to it.
+func (s *Set) UseIndex(index *HistoryIndex) { s.all[0].index = index }

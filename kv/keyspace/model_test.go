@@ -26,7 +26,7 @@ import (
 // Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and
 // sweeps leave no garbage (ETCD-1 to ETCD-4, ETCD-9 to ETCD-11). Method: random requests to two
 // keyspaces, one of whose names begins with the other. Some runs upgrade them, and some change
-// their settings or replace their contents (ETCD-15).
+// their settings or replace their contents (ETCD-16).
 func TestKeyspacesFollowTheModel(t *testing.T) {
 	for seed := range testsize.Pick[uint64](20, 200, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

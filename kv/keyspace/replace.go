@@ -10,7 +10,7 @@ import (
 // AbandonAfter is how long a replacement waits for its next step before it is discarded.
 const AbandonAfter = time.Hour
 
-// replaces reports whether a step belongs to a replacement (ETCD-15). l may be nil. A keyspace that
+// replaces reports whether a step belongs to a replacement (ETCD-16). l may be nil. A keyspace that
 // has nothing to keep is loaded in place, so that its clients wait instead of finding it empty.
 func (s *Set) replaces(k *space, l *etcdpb.Load) bool {
 	if l == nil || s.Level < feature.LevelReplacement || malformedLoad(l) {

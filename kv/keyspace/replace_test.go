@@ -58,7 +58,7 @@ func (r *modelRun) beganAnew(k modelSpace) {
 	}
 }
 
-// Goal: ETCD-15; backups have the contents that clients see, on either side, and the list of the
+// Goal: ETCD-16; backups have the contents that clients see, on either side, and the list of the
 // nodes outlives a replacement.
 func TestReplacementsAreExportedOnceFinished(t *testing.T) {
 	r := newModelRun(t, 0)

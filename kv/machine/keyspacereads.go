@@ -47,8 +47,9 @@ type KeyspaceView struct {
 	now      keyspace.Now
 }
 
-// Query answers the query for which the view was taken.
-func (v *KeyspaceView) Query(name, query []byte) (KeyspaceAnswer, error) {
+// Query answers the query for which the view was taken. index may be nil.
+func (v *KeyspaceView) Query(name, query []byte, index *keyspace.HistoryIndex) (KeyspaceAnswer, error) {
+	v.set.UseIndex(index)
 	return queryKeyspace(v.set, v.snapshot, name, query, v.now, math.MaxInt)
 }
 

@@ -185,7 +185,7 @@ func (r *keyspaceRead) continueOnView() {
 
 // run implements longRead.
 func (r *keyspaceRead) run() readWork {
-	answer, err := r.answer.View.Query(r.part.Name, r.part.Request)
+	answer, err := r.answer.View.Query(r.part.Name, r.part.Request, &r.ranges.history)
 	r.answer.Reply = answer.Reply
 	r.err = err
 	return readWork{keys: answer.Examined, bytes: len(answer.Reply), seeks: 1}

@@ -21,6 +21,8 @@ type Limits struct {
 	RangeReads, KeptCuts int
 	// RecentWriteBytes limits the keys that a partition remembers in order to validate range reads.
 	RecentWriteBytes int
+	// HistoryIndexBytes limits what the node remembers for the watches of keyspaces that catch up.
+	HistoryIndexBytes int
 	// Observer is notified when a limit is reached. It may be nil.
 	Observer limit.Observer
 }
@@ -29,7 +31,7 @@ type Limits struct {
 func DefaultLimits() Limits {
 	return Limits{
 		PagePairs: 1000, PageBytes: 1 << 20, Watches: 1 << 17, WatchCredit: 1 << 20, Snapshots: MaxSnapshots,
-		RangeReads: 1 << 13, KeptCuts: 256, RecentWriteBytes: 256 << 10,
+		RangeReads: 1 << 13, KeptCuts: 256, RecentWriteBytes: 256 << 10, HistoryIndexBytes: 32 << 20,
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/limit"
@@ -20,6 +21,8 @@ type rangeReads struct {
 	cutter cutter
 	pager  pager
 	lane   rangeLane
+	// history belongs to the jobs of the lane.
+	history keyspace.HistoryIndex
 	// queues has an entry for each set of partitions with a waiting request or a cut in progress.
 	queues map[string]*rangeQueue
 	// due are the queues whose cut begins in the next turn.
@@ -39,6 +42,7 @@ type rangeQueue struct {
 func (s *rangeReads) init(b *backend, l *load) {
 	s.backend, s.cutter.backend, s.queues = b, b, map[string]*rangeQueue{}
 	s.lane = rangeLane{backend: b, queueGuard: queueGuard{load: l}}
+	s.history.MaxBytes = b.cfg.Requests.HistoryIndexBytes
 	s.pager = newPager(b, &s.cutter, &s.lane)
 }
 

@@ -263,7 +263,7 @@ func TestBackupsNameTheKeyspacesThatTheyLack(t *testing.T) {
 	require.Equal(t, []string{""}, kept())
 }
 
-// Goal: ETCD-15; a replacement that breaks off leaves the keyspace as it was, and says so.
+// Goal: ETCD-16; a replacement that breaks off leaves the keyspace as it was, and says so.
 func TestFailedReplacementsKeepTheKeyspace(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, startCluster(t, 1, 2)...)
