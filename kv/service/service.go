@@ -149,6 +149,19 @@ func (s *Service) release() {
 	s.coordination.close()
 }
 
+// Go runs do on a goroutine for which Stop and Close wait, so it may use the node. It must end once
+// the service is stopping. Go returns false instead if that has begun.
+func (s *Service) Go(do func()) bool {
+	if !s.enter() {
+		return false
+	}
+	go func() {
+		defer s.running.Done()
+		do()
+	}()
+	return true
+}
+
 // enter counts a call as running, unless the service is stopping.
 func (s *Service) enter() bool { return s.enterFrom(&Admission{}) }
 
