@@ -18,8 +18,9 @@
 //	GATE-5  Unless an operator confirms it, an address serves no other keyspace than before, and a
 //	        new address serves no other keyspace than the other nodes do at its port number.
 //	GATE-6  Each keyspace has a share of the connections and the memory that no other can take.
-//	GATE-7  A snapshot has the keys and the leases of one moment during its call. Its file is
-//	        deleted when the call ends, when its client stalls, and when the disk runs short.
+//	GATE-7  A snapshot has the keys and the leases of one moment. That is during its call, unless no
+//	        majority responds. It is released when the call ends and when its client stalls, and one
+//	        with a temporary file also when the disk runs short.
 //	GATE-8  Lock and Campaign succeed only if, at some point during the call, the caller's key
 //	        existed and was the oldest of its name.
 //	GATE-9  A call of Lock or Campaign that fails never deletes a key with which another has

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -24,6 +25,9 @@ type method struct {
 	early bool
 	// waits is set if it waits in the lobby, for as long as its client wants.
 	waits bool
+	// conclusive is set if it must not fail with UNAVAILABLE while the node runs. etcdctl repeats such
+	// a call silently, and has no timeout for it.
+	conclusive bool
 }
 
 // handler executes a method. It has one of unary, stream and refusal.
@@ -83,7 +87,7 @@ var served = []method{
 	{name: "etcdserverpb.Maintenance/Status", paths: "maintenance/status", handler: unary((*call).status), early: true},
 	{name: "etcdserverpb.Maintenance/Alarm", paths: "maintenance/alarm", handler: unary((*call).alarm)},
 	{name: "etcdserverpb.Maintenance/Defragment", paths: "maintenance/defragment", handler: unary((*call).acknowledge)},
-	{name: "etcdserverpb.Maintenance/Snapshot", paths: "maintenance/snapshot", handler: handler{stream: (*call).snapshot}},
+	{name: "etcdserverpb.Maintenance/Snapshot", paths: "maintenance/snapshot", handler: handler{stream: (*call).snapshot}, conclusive: true},
 	{name: "etcdserverpb.Auth/Authenticate", paths: "auth/authenticate", handler: unary((*call).authenticate), public: true},
 	{name: "etcdserverpb.Auth/AuthStatus", paths: "auth/status", handler: unary((*call).authStatus)},
 }
@@ -132,7 +136,12 @@ func (sp *space) serveUnary(ctx context.Context, m *method, receive func(any) er
 
 func (sp *space) serveStream(ctx context.Context, m *method, stream messages) (err error) {
 	began := time.Now()
-	defer func() { sp.count(ctx, m, err, time.Since(began)) }()
+	defer func() {
+		if m.conclusive && status.Code(err) == codes.Unavailable && !errors.Is(err, errStopped) {
+			err = status.Error(codes.FailedPrecondition, status.Convert(err).Message())
+		}
+		sp.count(ctx, m, err, time.Since(began))
+	}()
 	if m.refusal != "" {
 		return m.refuse()
 	}

@@ -103,10 +103,13 @@ type Config struct {
 	// ReadLocal answers a query from this node's replica of a keyspace, however old that is. It
 	// returns nil if there is no such replica, and may be nil itself.
 	ReadLocal func(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error)
+	// OpenReplica returns this node's replica of a keyspace as it is now, or nil if there is none. It
+	// may be nil itself.
+	OpenReplica func(ctx context.Context, name []byte) (*Replica, error)
 	// NoSpace reports whether the disks are too full for a keyspace of this size to grow. It may be
 	// nil.
 	NoSpace func(ctx context.Context, name []byte, bytes int64) bool
-	// Scratch is where snapshot files are built.
+	// Scratch is where the keys of a snapshot are sorted if they come from another node.
 	Scratch snapfile.Scratch
 	// ProgressInterval is the interval of progress notifications; 0 means the default.
 	ProgressInterval time.Duration
@@ -142,7 +145,7 @@ type Server struct {
 	decoding sync.Mutex
 	// lastLease is the state of newLeaseID.
 	lastLease atomic.Int64
-	// building is held while a snapshot file is built.
+	// building is held while a snapshot is prepared.
 	building semaphore
 }
 
@@ -168,7 +171,7 @@ type space struct {
 	renewals renewals
 	known    lastKnown
 	metrics  metrics
-	// snapshots has a slot for each snapshot file.
+	// snapshots has a slot for each snapshot that is being sent.
 	snapshots semaphore
 }
 

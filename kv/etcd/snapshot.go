@@ -5,13 +5,11 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
@@ -20,11 +18,11 @@ import (
 )
 
 const (
-	// maxSnapshots bounds the snapshot files of a keyspace on one node. Further calls wait.
+	// maxSnapshots bounds the snapshots of a keyspace that one node sends. Further calls wait.
 	maxSnapshots = 2
-	// snapshotStall is how long a node keeps the file for a client that reads nothing.
+	// snapshotStall is how long a node keeps a snapshot for a client that reads nothing.
 	snapshotStall = time.Minute
-	// snapshotPoll is how often the disk is measured while a file is sent.
+	// snapshotPoll is how often the disk is measured while a snapshot with a temporary file waits.
 	snapshotPoll = 250 * time.Millisecond
 )
 
@@ -35,47 +33,41 @@ func (c *call) snapshot(ctx context.Context, s messages) error {
 	if err := s.RecvMsg(&etcdpb.Empty{}); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if _, err := c.readPart(ctx, &etcdpb.Query{}, c.allKeys(auth.Read)); err != nil {
+	want, err := c.askFreshness(ctx)
+	if err != nil {
 		return err
 	}
 	ctx, stream := c.cfg.Service.OpenStream(ctx, c.from, service.StreamOptions{SurvivesCutOff: true})
 	defer stream.Close()
-	if !c.snapshots.acquire(ctx) {
-		return snapshotError(ctx, ctx.Err())
+
+	// Sending blocks while the client does not read, so another goroutine owns the snapshot.
+	out := &snapshotWriter{call: c, ctx: ctx, responses: make(chan *etcdpb.SnapshotResponse)}
+	var failure error
+	started := c.cfg.Service.Go(func() {
+		defer close(out.responses)
+		failure = out.run(want)
+	})
+	if !started {
+		return errStopped
 	}
-	file, err := c.buildSnapshot(ctx)
-	if err != nil {
-		c.snapshots.release()
-		return snapshotError(ctx, err)
+	for resp := range out.responses {
+		if err := s.SendMsg(resp); err != nil {
+			return err
+		}
 	}
-	out := &snapshotSender{call: c, to: s, file: file}
-	// Sending blocks while the client does not read, so another goroutine owns the file.
-	go func() {
-		stream.Cancel(out.supervise(ctx))
-		file.Close()
-		c.snapshots.release()
-	}()
-	if err := file.Send(ctx, out); err != nil {
-		return snapshotError(ctx, err)
+	if failure != nil {
+		return snapshotError(ctx, failure)
 	}
-	c.cfg.Logger.Info("sent a snapshot", "keyspace", string(c.name), "revision", file.Revision, "keys", file.Keys, "bytes", file.Size)
+	log := c.cfg.Logger.With("keyspace", string(c.name), "revision", out.file.Revision, "keys", out.file.Keys, "bytes", out.file.Size)
+	if want.stale {
+		log.Warn("sent a snapshot of this node's replica, which may lack the latest writes, because no majority has responded")
+	} else {
+		log.Info("sent a snapshot")
+	}
 	if c.realm.HasRules() {
 		c.cfg.Logger.Warn("the snapshot has no users or permissions: an etcd that is restored from it serves all keys to every client", "keyspace", string(c.name))
 	}
 	return nil
-}
-
-// buildSnapshot builds one file at a time on this node, which bounds the memory.
-func (sp *space) buildSnapshot(ctx context.Context) (*snapfile.Snapshot, error) {
-	if !sp.building.acquire(ctx) {
-		return nil, ctx.Err()
-	}
-	defer sp.building.release()
-	own, err := sp.cfg.Service.Client()
-	if err != nil {
-		return nil, err
-	}
-	return Export(ctx, own, string(sp.name), sp.cfg.Scratch, nil)
 }
 
 // snapshotError returns the error that ends a Snapshot call after err.
@@ -86,7 +78,8 @@ func snapshotError(ctx context.Context, err error) error {
 	_, isStatus := status.FromError(err)
 	switch {
 	case errors.Is(err, snapfile.ErrNoSpace):
-		return etcdError(codes.ResourceExhausted, "%v: use another node, or run `holdfast export --keyspace` on another machine", err)
+		return etcdError(codes.ResourceExhausted,
+			"%v: use a node that has a replica of the keyspace, or run `holdfast export --keyspace` on another machine", err)
 	case ctx.Err() != nil:
 		return streamError(ctx, err)
 	case errors.Is(err, ErrLoading):
@@ -97,44 +90,56 @@ func snapshotError(ctx context.Context, err error) error {
 	return etcdError(codes.Unavailable, "cannot take the snapshot: %v", err)
 }
 
-// snapshotSender sends each write as one response.
-type snapshotSender struct {
+// snapshotWriter turns a snapshot into responses, one for each write.
+type snapshotWriter struct {
 	*call
-	to   messages
-	file *snapfile.Snapshot
-	sent atomic.Int64
+	ctx       context.Context
+	responses chan *etcdpb.SnapshotResponse
+	file      preparedSnapshot
+	written   int64
 }
 
-func (s *snapshotSender) Write(chunk []byte) (int, error) {
-	if denied := s.from.Caller.Authorize(s.allKeys(auth.Read)); denied != nil {
+// run prepares the snapshot, writes it, and releases it.
+func (w *snapshotWriter) run(want freshness) (err error) {
+	if !w.snapshots.acquire(w.ctx) {
+		return w.ctx.Err()
+	}
+	defer w.snapshots.release()
+	w.file, err = w.prepareSnapshot(w.ctx, want)
+	if err != nil {
+		return err
+	}
+	defer w.file.Close()
+	// A backup is not refused for a lack of memory. Other calls make room for it.
+	held := w.newAccount()
+	held.Add(int64(w.file.memory))
+	defer held.Resize(0)
+	return w.file.Send(w.ctx, w)
+}
+
+func (w *snapshotWriter) Write(chunk []byte) (int, error) {
+	if denied := w.from.Caller.Authorize(w.allKeys(auth.Read)); denied != nil {
 		return 0, statusOf(denied)
 	}
-	remaining := max(s.file.Size-s.sent.Add(int64(len(chunk))), 0)
-	err := s.to.SendMsg(&etcdpb.SnapshotResponse{
-		Header: s.header(s.file.Revision), RemainingBytes: uint64(remaining), Blob: slices.Clone(chunk), Version: version,
-	})
-	if err != nil {
-		return 0, err
+	w.written += int64(len(chunk))
+	resp := &etcdpb.SnapshotResponse{
+		Header: w.header(w.file.Revision), RemainingBytes: uint64(max(w.file.Size-w.written, 0)), Blob: slices.Clone(chunk), Version: version,
 	}
-	return len(chunk), nil
-}
-
-// supervise returns when the file has to be deleted, with the reason.
-func (s *snapshotSender) supervise(ctx context.Context) error {
-	var sent int64
-	movedAt := time.Now()
-	for sleep.For(ctx, snapshotPoll) {
-		if err := s.cfg.Scratch.CheckRoom(0); errors.Is(err, snapfile.ErrNoSpace) {
-			return err
+	for range snapshotStall / snapshotPoll {
+		if w.file.UsesDisk {
+			if err := w.cfg.Scratch.CheckRoom(0); errors.Is(err, snapfile.ErrNoSpace) {
+				return 0, err
+			}
 		}
-		if now := s.sent.Load(); now != sent {
-			sent = now
-			movedAt = time.Now()
-		} else if time.Since(movedAt) >= snapshotStall {
-			return errSnapshotStalled
+		select {
+		case w.responses <- resp:
+			return len(chunk), nil
+		case <-w.ctx.Done():
+			return 0, w.ctx.Err()
+		case <-time.After(snapshotPoll):
 		}
 	}
-	return ctx.Err()
+	return 0, errSnapshotStalled
 }
 
 // semaphore has as many slots as its capacity.

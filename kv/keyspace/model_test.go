@@ -52,6 +52,7 @@ func TestKeyspacesFollowTheModel(t *testing.T) {
 					r.checkQuery(k, k.Query())
 					r.checkQuery(k, k.Count())
 					r.checkChanges(k)
+					r.checkContents(k)
 				}
 			}
 			r.advance(keyspace.AbandonAfter, 1)

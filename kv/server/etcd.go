@@ -95,7 +95,8 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		PeerURL:          s.scheme() + s.cfg.Members[s.cfg.Node],
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd, Requests: s.cfg.EtcdRequests,
-		AskNode: s.kv.ReadLocally, ReadLocal: s.readLocalKeyspace, NoSpace: s.keyspaceLacksSpace, Scratch: s.scratch(), Limits: s.cfg.Tuning.Etcd,
+		AskNode: s.kv.ReadLocally, ReadLocal: s.readLocalKeyspace, OpenReplica: s.openKeyspaceReplica,
+		NoSpace: s.keyspaceLacksSpace, Scratch: s.scratch(), Limits: s.cfg.Tuning.Etcd,
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
 		Secure:   s.secure, Guard: s.etcdGuard, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
@@ -134,21 +135,44 @@ func (s *Server) groupOfKeyspace(name []byte) raft.GroupID {
 	return node.TheGroup
 }
 
-// readLocalKeyspace is etcd.Config.ReadLocal.
-func (s *Server) readLocalKeyspace(ctx context.Context, name []byte, query *etcdpb.Query) (_ *etcdpb.Reply, err error) {
+// storedKeyspaces returns the keyspaces in this node's replica of a keyspace's partition, as they are
+// now. The caller must call release, unless there is no replica, for which it returns nil.
+func (s *Server) storedKeyspaces(ctx context.Context, name []byte) (_ *machine.StoredKeyspaces, release func(), _ error) {
 	var partition raft.GroupID
 	if err := s.loop.Call(ctx, func() { partition = s.groupOfKeyspace(name) }); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	snapshot, err := s.engine.Snapshot()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	stored, err := machine.ReadKeyspaces(snapshot, partition)
 	if err != nil || stored.Index == 0 {
+		return nil, nil, errors.Join(err, snapshot.Close())
+	}
+	return &stored, func() {
+		if err := snapshot.Close(); err != nil {
+			s.log.Warn("cannot close a snapshot of the engine", "error", err)
+		}
+	}, nil
+}
+
+// openKeyspaceReplica is etcd.Config.OpenReplica.
+func (s *Server) openKeyspaceReplica(ctx context.Context, name []byte) (*etcd.Replica, error) {
+	stored, release, err := s.storedKeyspaces(ctx, name)
+	if stored == nil {
 		return nil, err
 	}
+	return &etcd.Replica{Contents: stored.Contents(name), Index: stored.Index, Close: release}, nil
+}
+
+// readLocalKeyspace is etcd.Config.ReadLocal.
+func (s *Server) readLocalKeyspace(ctx context.Context, name []byte, query *etcdpb.Query) (*etcdpb.Reply, error) {
+	stored, release, err := s.storedKeyspaces(ctx, name)
+	if stored == nil {
+		return nil, err
+	}
+	defer release()
 	encoded, err := proto.Marshal(query)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -13,14 +14,18 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
 // fillBeyondBuffers writes more than a connection can take of a snapshot that nobody reads.
@@ -42,7 +47,7 @@ func stallSnapshot(t *testing.T, c etcdtest.Client) (finish func() error) {
 	}
 }
 
-// GATE-7: clients that stop reading keep neither the disk nor the next backup job waiting.
+// GATE-7: clients that stop reading do not keep the next backup job waiting.
 func TestStalledSnapshotsAreDeleted(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	inVirtualTime(t, func(t *testing.T) {
@@ -54,18 +59,105 @@ func TestStalledSnapshotsAreDeleted(t *testing.T) {
 		require.Len(t, must(etcdtest.ReadSnapshot(must(d.small.SaveSnapshot(t.Context())))), 1)
 		require.Less(t, time.Since(began), 10*time.Second, "another keyspace does not wait")
 		require.Len(t, must(etcdtest.ReadSnapshot(must(d.big.SaveSnapshot(t.Context())))), 21)
-		require.Greater(t, time.Since(began), 30*time.Second, "a keyspace has only two files")
+		require.Greater(t, time.Since(began), 30*time.Second, "a keyspace has only two snapshots")
 		time.Sleep(10 * time.Second)
 		requireStatus(t, first(), codes.DeadlineExceeded, "has not read")
 		requireStatus(t, second(), codes.DeadlineExceeded, "has not read")
+	})
+}
 
-		third := stallSnapshot(t, d.big)
-		d.disks[1].ReportUsage(disk/4+disk/32, disk) // just above the reserve
+// withoutReplica returns a node of a cluster with one replica that lacks that of the keyspace a, and
+// the node that has it.
+func (c *cluster) withoutReplica() (other, owner env.NodeID) {
+	for _, id := range sortedIDs(c.members) {
+		if replica := must(c.servers[id].openKeyspaceReplica(c.t.Context(), []byte("a"))); replica != nil {
+			replica.Close()
+			owner = id
+		} else {
+			other = id
+		}
+	}
+	return other, owner
+}
+
+// GATE-7: a node with a replica needs no free space. Another one sorts large keyspaces in a file,
+// which leaves the reserve alone.
+func TestSnapshotsOnNearlyFullDisks(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, func(t *testing.T) {
+		const size = 1 << 30
+		disks := map[env.NodeID]*memfs.Disk{}
+		c, _ := storeCluster(t, 3, func(cfg *Config) {
+			withKeyspaces(cfg)
+			cfg.Replicas = 1
+			disks[cfg.Node] = memfs.NewDisk(1)
+			disks[cfg.Node].SetCapacity(size)
+			cfg.FS = storage.Files(disks[cfg.Node].Mount())
+			cfg.Tuning.NoWriteStalls = true
+		})
+		fillBeyondBuffers(t, c.etcdClient(1, "a", nil))
+		time.Sleep(time.Minute) // The replicas settle.
+		otherID, ownerID := c.withoutReplica()
+		other, owner := c.etcdClient(otherID, "a", nil), c.etcdClient(ownerID, "a", nil)
+		require.Len(t, must(etcdtest.ReadSnapshot(must(other.SaveSnapshot(t.Context())))), 21)
+
+		stalled := stallSnapshot(t, other)
+		disks[otherID].ReportUsage(size/4+size/32, size) // This is just above the reserve.
 		time.Sleep(time.Second)
-		requireStatus(t, third(), codes.ResourceExhausted, "holdfast export")
-		_, err := d.big.SaveSnapshot(t.Context())
+		requireStatus(t, stalled(), codes.ResourceExhausted, "holdfast export")
+		_, err := other.SaveSnapshot(t.Context())
 		requireStatus(t, err, codes.ResourceExhausted, "holdfast export")
-		etcdPut(t, d.big, putRequest("still", "writable"))
+		etcdPut(t, other, putRequest("still", "writable"))
+
+		disks[ownerID].ReportUsage(size/64, size)
+		time.Sleep(time.Second)
+		require.Len(t, must(etcdtest.ReadSnapshot(must(owner.SaveSnapshot(t.Context())))), 22)
+	})
+}
+
+// GATE-7: the last node saves what it has, and says that this may be stale.
+func TestSnapshotNeedsNoMajority(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		log := &output.Buffer{}
+		c, _ := storeCluster(t, 3, func(cfg *Config) {
+			withKeyspaces(cfg)
+			cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+		})
+		a := c.etcdClient(1, "a", nil)
+		revision := etcdPut(t, c.etcdClient(2, "a", nil), putRequest("k", "v"))
+		save := func() {
+			records := must(etcdtest.ReadSnapshot(must(a.SaveSnapshot(t.Context()))))
+			require.Len(t, records, 2)
+			require.Equal(t, revision, records[0].Revision)
+		}
+		save()
+		require.NotContains(t, log.String(), "may lack the latest writes")
+		c.kill(2)
+		c.kill(3)
+		save()
+		require.Contains(t, log.String(), "may lack the latest writes")
+		time.Sleep(time.Minute) // The node now knows that it is cut off.
+		a.JSON = true
+		save()
+	})
+}
+
+// etcdctl would repeat the call forever after UNAVAILABLE.
+func TestSnapshotWithoutReplicaOrLeaderFails(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, _ := storeCluster(t, 3, func(cfg *Config) {
+			withKeyspaces(cfg)
+			cfg.Replicas = 1
+		})
+		etcdPut(t, c.etcdClient(1, "a", nil), putRequest("k", "v"))
+		time.Sleep(time.Minute) // The replicas settle.
+		other, owner := c.withoutReplica()
+		a := c.etcdClient(other, "a", nil)
+		c.kill(owner)
+		began := time.Now()
+		_, err := a.SaveSnapshot(t.Context())
+		requireStatus(t, err, codes.FailedPrecondition, "has no replica")
+		require.Less(t, time.Since(began), 10*time.Second)
 	})
 }
 

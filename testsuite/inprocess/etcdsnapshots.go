@@ -2,7 +2,9 @@ package inprocess
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -52,12 +54,17 @@ func (j *snapshotJob) save(ctx context.Context) error {
 	case err != nil:
 		c.violate("snapshot", "a node has sent a snapshot that cannot be read: %v", err)
 		return err
+	case records[0].Revision < least && c.run.journal.has(fmt.Sprintf(staleWarning, crowdedKeyspace, records[0].Revision)):
+		err = errors.New("the snapshot is stale, as its node has warned")
 	case records[0].Revision < least:
 		c.violate("snapshot", "a snapshot has revision %d, after a client had seen %d", records[0].Revision, least)
 	}
 	j.saved = append(j.saved, records)
-	return nil
+	return err
 }
+
+// staleWarning ends the line with which a node admits that a snapshot may be stale (GATE-7).
+const staleWarning = `because no majority has responded" keyspace=%s revision=%d `
 
 // saveLast requires that the healed cluster serves a snapshot.
 func (j *snapshotJob) saveLast(ctx context.Context) error {
@@ -125,6 +132,7 @@ func (j *snapshotJob) moveBack(ctx context.Context) error {
 	if err := j.load(ctx, own, want); err != nil {
 		return fmt.Errorf("importing a snapshot: %w", err)
 	}
+	want = inExportOrder(want)
 	var file bytes.Buffer
 	err = persist(ctx, func(ctx context.Context) error {
 		s, err := etcd.Export(ctx, own, importedKeyspace, snapfile.Scratch{}, nil)
@@ -145,6 +153,15 @@ func (j *snapshotJob) moveBack(ctx context.Context) error {
 	}
 	j.crowd.run.Count("etcd snapshots imported and exported", 1)
 	return nil
+}
+
+// inExportOrder returns the records of a snapshot in the order of an export. A node's own replica
+// knows the order within a revision. An export has the deletions first, and then the keys by name.
+func inExportOrder(records []*etcdpb.Record) []*etcdpb.Record {
+	revisionOf := func(r *etcdpb.Record) int64 { return max(r.Kv.GetModRevision(), r.Deleted.GetModRevision()) }
+	return slices.SortedStableFunc(slices.Values(records), func(a, b *etcdpb.Record) int {
+		return cmp.Or(cmp.Compare(revisionOf(a), revisionOf(b)), bytes.Compare(a.Kv.GetKey(), b.Kv.GetKey()))
+	})
 }
 
 // loadedAtLevel8 returns what a load must keep at feature level 8, where it acts as in older

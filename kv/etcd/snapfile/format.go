@@ -23,8 +23,7 @@ const HeaderSize = 20
 
 // IsSnapshot reports whether a file with this beginning is a bbolt database, as a snapshot is.
 func IsSnapshot(head []byte) bool {
-	const magic = 0xed0cdaed
-	return len(head) >= HeaderSize && binary.NativeEndian.Uint32(head[pageHeaderSize:]) == magic
+	return len(head) >= HeaderSize && binary.NativeEndian.Uint32(head[pageHeaderSize:]) == boltMagic
 }
 
 // position is the key of a record in keyBucket.

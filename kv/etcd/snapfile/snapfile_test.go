@@ -248,11 +248,14 @@ func TestTemporaryFilesLeaveTheReserve(t *testing.T) {
 			return 2 << 30, nil
 		}}
 	}
-	// The disk is measured at the start, for each of three runs, and for each of three transactions.
-	for checks := range 7 {
+	// The disk is measured for each of three runs.
+	for checks := range 3 {
 		_, err := build(t.Context(), &sorter{scratch: fullAfter(checks), runBytes: 2 << 20}, sourceOf(records), nil)
 		require.ErrorIs(t, err, ErrNoSpace, checks)
 	}
-	_, err := fullAfter(2).Copy(bytes.NewReader(make([]byte, 3<<20)), nil)
+	s, err := Build(t.Context(), fullAfter(0), sourceOf(records), nil)
+	require.NoError(t, err, "a single run needs no file")
+	s.Close()
+	_, err = fullAfter(2).Copy(bytes.NewReader(make([]byte, 3<<20)), nil)
 	require.ErrorIs(t, err, ErrNoSpace)
 }

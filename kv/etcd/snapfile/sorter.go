@@ -10,31 +10,24 @@ import (
 	"github.com/holdfastdb/holdfast/internal/tempfile"
 )
 
-// entry is a record of keyBucket.
-type entry struct {
-	at    position
-	value []byte
-}
-
 // entryOverhead is about the memory that an entry takes besides its value.
 const entryOverhead = 64
 
-// sorter brings keys into the order of their revisions with an external merge sort. In any other
-// order, bbolt would rewrite its pages many times and leave them half empty, and the restored etcd
-// would be that much closer to its quota.
+// sorter brings entries into the order of their revisions. If they do not fit into one run, it uses
+// an external merge sort.
 type sorter struct {
 	scratch Scratch
 	// runBytes is the size at which the entries in memory are sorted and written as a run.
 	runBytes int
-	entries  []entry
+	entries  []Entry
 	bytes    int
 	// file is created for the first run.
 	file *os.File
-	size int64
-	runs []*run
+	// runs has the offset at which each run ends.
+	runs []int64
 }
 
-// run is a sorted part of the temporary file. Each value follows a runHeader.
+// run reads a sorted part of the temporary file. Each value follows a runHeader.
 type run struct {
 	in   *bufio.Reader
 	next runHeader
@@ -48,9 +41,9 @@ type runHeader struct {
 
 func (h runHeader) position() position { return position{h.Revision, h.Sub, h.Tombstone} }
 
-func (s *sorter) add(e entry) error {
+func (s *sorter) add(e Entry) error {
 	s.entries = append(s.entries, e)
-	s.bytes += len(e.value) + entryOverhead
+	s.bytes += e.Size + entryOverhead
 	if s.bytes < s.runBytes {
 		return nil
 	}
@@ -67,27 +60,48 @@ func (s *sorter) writeRun() (err error) {
 			return err
 		}
 	}
-	slices.SortFunc(s.entries, func(a, b entry) int { return a.at.compare(b.at) })
-	start := s.size
+	s.sort()
 	out := bufio.NewWriterSize(s.file, 256<<10)
 	for _, e := range s.entries {
-		header := runHeader{e.at.revision, e.at.sub, e.at.tombstone, uint32(len(e.value))}
 		// Flush returns the first error.
-		_ = binary.Write(out, binary.BigEndian, &header)
-		_, _ = out.Write(e.value)
-		s.size += int64(binary.Size(&header) + len(e.value))
+		_ = binary.Write(out, binary.BigEndian, &runHeader{e.Revision, e.Sub, e.Deleted, uint32(e.Size)})
+		_, _ = out.Write(e.Value)
 	}
-	s.runs = append(s.runs, &run{in: bufio.NewReaderSize(io.NewSectionReader(s.file, start, s.size-start), 16<<10)})
 	s.entries = nil
 	s.bytes = 0
-	return out.Flush()
-}
-
-// merge visits all entries in order.
-func (s *sorter) merge(visit func(entry) error) error {
-	if err := s.writeRun(); err != nil {
+	if err := out.Flush(); err != nil {
 		return err
 	}
+	end, err := s.file.Seek(0, io.SeekCurrent)
+	s.runs = append(s.runs, end)
+	return err
+}
+
+func (s *sorter) sort() {
+	slices.SortFunc(s.entries, func(a, b Entry) int { return a.position().compare(b.position()) })
+}
+
+// finish must be called after the last entry has been added.
+func (s *sorter) finish() error {
+	if s.file != nil {
+		return s.writeRun()
+	}
+	s.sort()
+	return nil
+}
+
+// each is Contents.Entries.
+func (s *sorter) each(_ bool, visit func(Entry) error) error {
+	for _, e := range s.entries {
+		if err := visit(e); err != nil {
+			return err
+		}
+	}
+	return s.merge(visit)
+}
+
+// merge visits the entries of all runs in order.
+func (s *sorter) merge(visit func(Entry) error) error {
 	// queue has the unfinished runs. The one with the lowest position is the last.
 	var queue []*run
 	enqueue := func(r *run) error {
@@ -99,16 +113,21 @@ func (s *sorter) merge(visit func(entry) error) error {
 		queue = slices.Insert(queue, at, r)
 		return err
 	}
-	for _, r := range s.runs {
-		if err := enqueue(r); err != nil {
+	var start int64
+	for _, end := range s.runs {
+		if err := enqueue(&run{in: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), 16<<10)}); err != nil {
 			return err
 		}
+		start = end
 	}
+	var value []byte
 	for len(queue) > 0 {
 		r := queue[len(queue)-1]
 		queue = queue[:len(queue)-1]
-		e := entry{r.next.position(), make([]byte, r.next.Size)}
-		if _, err := io.ReadFull(r.in, e.value); err != nil {
+		e := Entry{Revision: r.next.Revision, Sub: r.next.Sub, Deleted: r.next.Tombstone, Size: int(r.next.Size)}
+		value = slices.Grow(value, e.Size)
+		e.Value = value[:e.Size]
+		if _, err := io.ReadFull(r.in, e.Value); err != nil {
 			return err
 		}
 		if err := visit(e); err != nil {

@@ -7,6 +7,6 @@ directed:
   run: TestBuiltFilesAreReadAsTheyWere
 edits:
   - package: kv/etcd/snapfile
-    func: builder.finish
-    old: 'b.newest < b.Revision'
+    func: Snapshot.write
+    old: 'newest < s.Revision'
     new: 'false'
