@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,7 +22,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfastdb/holdfast/kv/keyspace"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
 
@@ -32,10 +32,7 @@ const (
 	jsonExpansion = 4
 )
 
-var (
-	jsonOut = protojson.MarshalOptions{UseProtoNames: true}
-	jsonIn  = protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 32}
-)
+var jsonIn = protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 32}
 
 // gateway returns the handler for HTTP.
 func (sp *space) gateway() http.Handler {
@@ -199,37 +196,45 @@ func (x *jsonExchange) serveUnary(ctx context.Context, m *method) error {
 	if err != nil {
 		return err
 	}
-	var text bytes.Buffer
-	if err := appendJSON(&text, resp); err != nil {
-		return err
+	from, _ := x.space.port.Origin(ctx, service.Caller{}, true)
+	writeJSON(x.w, http.StatusOK, nil)
+	out := &jsonWriter{out: chargedWriter{x.w, from.Conn}}
+	out.response(resp)
+	out.flush()
+	if out.err != nil {
+		x.responded = true // The client is probably gone. Otherwise it must not get well-formed text.
 	}
-	writeJSON(x.w, http.StatusOK, text.Bytes())
-	return nil
+	return out.err
 }
 
-// appendJSON appends a message without the white space that protojson adds at random.
-func appendJSON(dst *bytes.Buffer, m any) (err error) {
-	if keys, ok := m.(*keyspace.EncodedRange); ok {
-		if m, err = keys.Decode(); err != nil {
-			return err
-		}
-	}
-	text, err := jsonOut.Marshal(m.(proto.Message))
-	if err != nil {
-		return err
-	}
-	return json.Compact(dst, text)
+// chargedWriter charges a connection for each piece of a response's text. The response has been
+// charged with its own size, and the text is longer. Writing it would use up that charge while the
+// response still has its memory, which is instead released when the request ends.
+type chargedWriter struct {
+	w    io.Writer
+	conn service.Conn
+}
+
+func (c chargedWriter) Write(piece []byte) (int, error) {
+	c.conn.AddUnsent(len(piece))
+	return c.w.Write(piece)
 }
 
 // SendMsg implements messages. Each message is one line and one chunk, which clients rely on.
 func (x *jsonExchange) SendMsg(m any) error {
-	text := bytes.NewBufferString(`{"result":`)
-	if err := appendJSON(text, m); err != nil {
-		return err
+	const framing = 256
+	out := &jsonWriter{text: make([]byte, 0, framing+base64.StdEncoding.EncodedLen(proto.Size(m.(proto.Message))))}
+	out.text = append(out.text, `{"result":`...)
+	out.response(m)
+	if out.err != nil {
+		return out.err
 	}
-	text.WriteString("}\n")
+	out.text = append(out.text, "}\n"...)
+	held := x.space.newAccount()
+	held.Add(int64(cap(out.text)))
+	defer held.Resize(0)
 	x.beginStream()
-	if _, err := x.w.Write(text.Bytes()); err != nil {
+	if _, err := x.w.Write(out.text); err != nil {
 		return err
 	}
 	return x.control.Flush()
