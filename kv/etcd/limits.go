@@ -77,10 +77,10 @@ const maxIntakeShares = 8
 
 // intakeLimits returns the limits of each method, for one of a node's keyspaces. Watches and
 // renewals have budgets of their own, so that other calls cannot starve them.
-func intakeLimits(keyspaces int, l RequestLimits) func(fullMethod string) *intake.Limits {
+func intakeLimits(keyspaces int, l RequestLimits, heap service.Heap) func(fullMethod string) *intake.Limits {
 	shares := min(keyspaces, maxIntakeShares)
 	shareOf := func(open, buffered int) *intake.Budget {
-		return &intake.Budget{Open: open / shares, Buffered: buffered / shares}
+		return &intake.Budget{Open: heap.Scale(open) / shares, Buffered: heap.Scale(buffered) / shares}
 	}
 	var (
 		call = &intake.Limits{
@@ -96,6 +96,8 @@ func intakeLimits(keyspaces int, l RequestLimits) func(fullMethod string) *intak
 	// However small the share is, it has room for a few of the largest messages.
 	call.Budget.Open = max(call.Budget.Open, 2*(call.Message+call.Elements))
 	call.Budget.Buffered = max(call.Budget.Buffered, 4*call.Message)
+	watch.Budget.Buffered = max(watch.Budget.Buffered, 4*bridge.MaxMessage, 4*watch.Message)
+	keepAlive.Budget.Buffered = max(keepAlive.Budget.Buffered, 4*bridge.MaxMessage)
 	// Calls that wait for a lock must leave room for the call that releases it (GATE-10).
 	waiting := new(*call)
 	waiting.Budget = &intake.Budget{Open: call.Budget.Open, Buffered: call.Budget.Buffered}

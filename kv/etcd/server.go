@@ -29,9 +29,9 @@ const (
 	DefaultProgressInterval, MinProgressInterval = 10 * time.Minute, 100 * time.Millisecond
 	// requestTimeout is etcd's default timeout of a write. Here it also bounds each page of a read.
 	requestTimeout = 7 * time.Second
-	// defaultMemory is the default of Limits.Memory. Kubernetes lists hundreds of megabytes at
+	// DefaultMemory is the default of Limits.Memory. Kubernetes lists hundreds of megabytes at
 	// once.
-	defaultMemory = 1 << 30
+	DefaultMemory = 1 << 30
 	// defaultMaxConns is the default of Config.MaxConns.
 	defaultMaxConns = 1024
 )
@@ -61,10 +61,12 @@ type Keyspace struct {
 	Confirmed bool
 }
 
-// Limits are the sizes that tests lower. Each zero field means its default.
+// Limits are the sizes that tests and small machines lower. Each zero field means its default.
 type Limits struct {
 	// Memory bounds the requests, responses and watches of all clients.
 	Memory int64
+	// Heap scales the budgets for open calls and arriving requests.
+	Heap service.Heap
 	// Page bounds the keys that one page of a range examines.
 	Page uint32
 	// Renewals bounds the leases that share one log entry.
@@ -75,7 +77,7 @@ type Limits struct {
 }
 
 func (l *Limits) setDefaults() {
-	l.Memory = cmp.Or(l.Memory, defaultMemory)
+	l.Memory = cmp.Or(l.Memory, DefaultMemory)
 	l.Renewals = cmp.Or(l.Renewals, keyspace.MaxRenewals)
 	l.Waiters = cmp.Or(l.Waiters, defaultWaiters)
 	standard := stream.DefaultLimits()
@@ -226,7 +228,7 @@ func (sp *space) start(conns, memory *service.Pool) {
 	sp.port = grpcio.NewPort(grpcio.PortConfig{
 		Secure: cmp.Or(own, cfg.Secure), Diversion: cfg.Diversion, Conns: conns, Memory: memory,
 		Admission: service.Admission{MaxUnsent: int(memory.Size / 4), Timeout: requestTimeout, Metrics: cfg.Metrics, Drains: true},
-		Limits:    intakeLimits(len(sp.spaces), cfg.Requests), Status: intakeStatus, HTTP: sp.gateway(), HTTPClasses: plainClasses,
+		Limits:    intakeLimits(len(sp.spaces), cfg.Requests, cfg.Limits.Heap), Status: intakeStatus, HTTP: sp.gateway(), HTTPClasses: plainClasses,
 		Logger: cfg.Logger.With("keyspace", string(sp.name)),
 	})
 	sp.register()

@@ -23,7 +23,10 @@ import (
 //
 // The limits on elements are above what released programs send: a batch of 1,024 requests with
 // 1,024 watched keys each, and a frame of 8,192 payloads.
-func methodLimits() func(fullMethod string) *intake.Limits {
+//
+// The budgets of the calls that stay open follow the heap. The others have little more room than
+// their largest messages need.
+func methodLimits(heap service.Heap) func(fullMethod string) *intake.Limits {
 	const (
 		kib, mib = 1 << 10, 1 << 20
 		// plainCall is the memory of a call with one goroutine, mostly its stack.
@@ -42,12 +45,12 @@ func methodLimits() func(fullMethod string) *intake.Limits {
 			Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 4 * mib,
 		}
 		oneKey     = small(data, plainCall, 8*mib, 4*kib)
-		watch      = small(&intake.Budget{Open: 256 * mib, Buffered: 32 * mib}, 16*kib, 16*mib, 8*mib)
+		watch      = small(&intake.Budget{Open: max(heap.Scale(256*mib), 48*mib), Buffered: 32 * mib}, 16*kib, 16*mib, 8*mib)
 		cluster    = small(&intake.Budget{Open: 64 * mib, Buffered: 16 * mib}, plainCall, 4*mib, mib)
 		reflection = small(public, 8*plainCall, 16*kib, 4*kib)
 		health     = small(public, plainCall, 4*kib, 4*kib)
 	)
-	store := storeLimits(data, plainCall)
+	store := storeLimits(data, plainCall, heap)
 	return func(method string) *intake.Limits {
 		switch {
 		case method == kvpb.KV_Stream_FullMethodName:
@@ -73,7 +76,7 @@ func methodLimits() func(fullMethod string) *intake.Limits {
 
 // storeLimits returns the limits of the unary methods of the Store service. Calls that wait for a
 // lock have their own budget, and so do the calls that keep their leases alive or release locks.
-func storeLimits(data *intake.Budget, plainCall int) func(fullMethod string) *intake.Limits {
+func storeLimits(data *intake.Budget, plainCall int, heap service.Heap) func(fullMethod string) *intake.Limits {
 	const kib, mib = 1 << 10, 1 << 20
 	unary := func(budget *intake.Budget, call, message, elements int) *intake.Limits {
 		return &intake.Limits{Budget: budget, Call: call, Message: message, Queued: message, Elements: elements, Failed: reportOutcome}
@@ -81,8 +84,8 @@ func storeLimits(data *intake.Budget, plainCall int) func(fullMethod string) *in
 	var (
 		oneKey = unary(data, plainCall, 8*mib, 4*kib)
 		txn    = unary(data, plainCall, 16*mib, 2*mib)
-		lock   = unary(&intake.Budget{Open: 256 * mib, Buffered: 32 * mib}, 2*plainCall, 2*mib, 4*kib)
-		lease  = unary(&intake.Budget{Open: 128 * mib, Buffered: 16 * mib}, plainCall, 16*kib, 4*kib)
+		lock   = unary(&intake.Budget{Open: heap.Scale(256 * mib), Buffered: 32 * mib}, 2*plainCall, 2*mib, 4*kib)
+		lease  = unary(&intake.Budget{Open: heap.Scale(128 * mib), Buffered: 16 * mib}, plainCall, 16*kib, 4*kib)
 	)
 	return func(method string) *intake.Limits {
 		switch method {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // Services are the gRPC services of one node, which share one port.
@@ -26,6 +27,8 @@ type Services struct {
 	Diversion *Diversion
 	// Gate authorizes calls; nil allows all calls.
 	Gate *Gate
+	// Heap scales the budgets for open calls.
+	Heap service.Heap
 }
 
 // NewServer returns a gRPC server with the services of a node and reflection.
@@ -35,7 +38,7 @@ func NewServer(s Services) *grpc.Server {
 		gate = &Gate{}
 	}
 	cfg := intake.Config{
-		Credentials: &handshaker{secure: gate.Secure}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
+		Credentials: &handshaker{secure: gate.Secure}, Untrusted: unauthenticated, Limits: methodLimits(s.Heap), Status: statusOf, ReadBuffer: dial.BufferBytes,
 		Connected: func(l *intake.Link) error {
 			superviseLink(l)
 			return s.Diversion.admit(l)

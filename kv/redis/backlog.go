@@ -15,8 +15,6 @@ import (
 // finished replies, which suits short replies, and then stores the remaining commands unparsed,
 // which suits long ones. If those do not fit either, it rejects them (REDIS-12).
 const (
-	// maxBacklogs is the memory of the server beyond which no backlog grows.
-	maxBacklogs = maxHeld / 4 * 3
 	// chunkSize is the most that a backlog reads at once.
 	chunkSize = 32 << 10
 	// maxFullWait bounds how long a connection with a full backlog waits for its client to read.
@@ -61,7 +59,7 @@ func (c *conn) await() {
 			return
 		}
 		deadlocked := idle && stalled
-		switch full := len(c.backlog.chunks) > 0 && c.server.held.Bytes() > maxBacklogs; {
+		switch full := len(c.backlog.chunks) > 0 && c.server.held.Bytes() > maxBacklogs(c.server.held.Limit); {
 		case c.backlog.err != nil:
 		case !full && (deadlocked || now-began > timeout/3):
 			c.readAhead()
@@ -162,3 +160,6 @@ func (c *conn) rejectRest() {
 		}
 	}
 }
+
+// maxBacklogs returns the memory of a server beyond which no backlog grows.
+func maxBacklogs(limit int64) int64 { return limit / 4 * 3 }

@@ -90,7 +90,7 @@ func TestTheRestOfAnOverlongPipelineIsRejected(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	s, socket, served := withoutTimeouts(t)
-	const others = maxBacklogs - 1<<20
+	others := maxBacklogs(maxHeld) - 1<<20
 	s.held.Add(others)
 	command, sent := encode(nil, "ECHO", strings.Repeat("x", 1000)), 0
 	for after := 0; after < 5000; sent++ {
@@ -99,7 +99,7 @@ func TestTheRestOfAnOverlongPipelineIsRejected(t *testing.T) {
 		if served.overflowed.Load() {
 			after++
 		}
-		require.Less(t, s.held.Bytes(), int64(maxBacklogs+1<<20))
+		require.Less(t, s.held.Bytes(), maxBacklogs(maxHeld)+1<<20)
 	}
 
 	in, executed := bufio.NewReader(socket), 0

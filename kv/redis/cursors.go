@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"cmp"
 	"container/list"
 	"errors"
 	"math/rand/v2"
@@ -34,6 +35,8 @@ type cursors struct {
 	mu    sync.Mutex
 	users map[secure.Identity]*userScans
 	bytes int
+	// maxBytes replaces maxAllScanBytes unless it is 0.
+	maxBytes int
 }
 
 // userScans are the scans of one user.
@@ -122,7 +125,7 @@ func (c *cursors) remember(user secure.Identity, p *position) {
 	for len(u.byID) > maxScans || u.bytes > maxScanBytes {
 		c.forget(user, u.oldest())
 	}
-	for c.bytes > maxAllScanBytes {
+	for c.bytes > cmp.Or(c.maxBytes, maxAllScanBytes) {
 		largest, most := user, 0
 		for other, scans := range c.users {
 			if scans.bytes > most {

@@ -17,10 +17,10 @@ import (
 // possible reply before it starts. A read is charged as its values arrive, and fails if they do not
 // fit.
 const (
-	// maxHeld bounds the memory of all connections. Commands that are pipelined after others only
-	// start within half of it, so that long pipelines leave room for other clients.
+	// maxHeld is the default of Config.MaxHeld. Commands that are pipelined after others only start
+	// within half of that limit, so that long pipelines leave room for other clients.
 	maxHeld = service.DefaultMemory
-	// allowance is the memory that each connection may hold even when maxHeld is used up.
+	// allowance is the memory that each connection may hold even when the limit is reached.
 	allowance = 64 << 10
 	// maxPipelined is the memory of a connection beyond which its next command waits.
 	maxPipelined = 16 << 20
@@ -55,7 +55,7 @@ var (
 func (c *conn) holdPipelined(size int64) bool {
 	for c.out.unanswered.Load() > 0 && !c.overflowed.Load() {
 		// The connection's own backlog must leave room for executing it.
-		if c.held.Bytes()+size <= maxPipelined && c.held.TryAdd(size, (maxHeld+c.backlog.held.Bytes())/2) {
+		if c.held.Bytes()+size <= maxPipelined && c.held.TryAdd(size, (c.held.Budget.Limit+c.backlog.held.Bytes())/2) {
 			return true
 		}
 		c.awaitProgress()
@@ -66,12 +66,12 @@ func (c *conn) holdPipelined(size int64) bool {
 // reserve counts memory for the command that is being read. It waits for the connection's own
 // replies as long as necessary, but only briefly for other connections.
 func (c *conn) reserve(size int64) bool {
-	if c.holdPipelined(size) || c.held.TryAdd(size, maxHeld) {
+	if c.holdPipelined(size) || c.held.TryAdd(size, c.held.Budget.Limit) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(c.alive, c.server.cfg.Timeout/3)
 	defer cancel()
-	for pause := time.Millisecond; !c.held.TryAdd(size, maxHeld); pause = min(2*pause, maxReservePause) {
+	for pause := time.Millisecond; !c.held.TryAdd(size, c.held.Budget.Limit); pause = min(2*pause, maxReservePause) {
 		if !sleep.For(ctx, pause) {
 			return false
 		}
@@ -124,7 +124,7 @@ func (c *conn) executed(k *call) {
 	growth := int64(cap(k.reply.data)) - k.working
 	if growth <= 0 || !k.readOnly {
 		c.held.Add(growth)
-	} else if !c.held.TryAdd(growth, maxHeld) {
+	} else if !c.held.TryAdd(growth, c.held.Budget.Limit) {
 		k.reply.data = nil
 		k.reply.outcome(errNoMemory)
 		c.held.Add(int64(cap(k.reply.data)) - k.working)
@@ -146,7 +146,7 @@ type meter struct {
 // raise increases one of the amounts to size.
 func (m *meter) raise(amount *int64, size int) error {
 	if growth := int64(size) - *amount; growth > 0 {
-		if !m.conn.held.TryAdd(growth, maxHeld) {
+		if !m.conn.held.TryAdd(growth, m.conn.held.Budget.Limit) {
 			return errNoMemory
 		}
 		*amount += growth
@@ -214,10 +214,10 @@ func (s *Server) evictStalledClients() {
 }
 
 // evictStalled disconnects clients that hold memory but neither send nor read, the largest first,
-// while more than half of maxHeld is in use. Commands end within Config.Timeout, so a connection
+// while more than half of the limit is in use. Commands end within Config.Timeout, so a connection
 // that is silent for twice as long is waiting for its client.
 func (s *Server) evictStalled(now time.Duration) {
-	excess := s.held.Bytes() - maxHeld/2
+	excess := s.held.Bytes() - s.held.Limit/2
 	if excess <= 0 {
 		return
 	}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 
@@ -24,6 +25,8 @@ type scriptCache struct {
 	// recent has a cachedScript for each script, with the most recently used one in front.
 	recent list.List
 	bytes  int
+	// maxBytes replaces maxCachedScripts unless it is 0.
+	maxBytes int
 }
 
 type cachedScript struct {
@@ -67,7 +70,7 @@ func (c *scriptCache) add(user secure.Identity, script *lua.Script) {
 		return
 	}
 	c.bytes += script.Size() + cachedScriptOverhead
-	for c.bytes > maxCachedScripts && c.recent.Len() > 0 {
+	for c.bytes > cmp.Or(c.maxBytes, maxCachedScripts) && c.recent.Len() > 0 {
 		c.remove(c.recent.Back())
 	}
 	if c.byUser == nil {

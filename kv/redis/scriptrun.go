@@ -155,7 +155,7 @@ func (e *scriptExecution) end() {
 }
 
 func (e *scriptExecution) reserve(bytes int) error {
-	if !e.conn.held.TryAdd(int64(bytes), maxHeld) {
+	if !e.conn.held.TryAdd(int64(bytes), e.conn.held.Budget.Limit) {
 		return errNoMemory
 	}
 	e.held += int64(bytes)

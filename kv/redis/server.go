@@ -41,6 +41,9 @@ type Config struct {
 	CountKeys func(context.Context) (KeyCount, error)
 	// MaxConns bounds the connections (1024).
 	MaxConns int
+	// MaxHeld bounds the memory of all connections (256 MiB). The cached scripts and the cursors of
+	// scans may each take a quarter of that in addition.
+	MaxHeld int64
 	// Timeout is the time within which each command gets a reply (1.5 s).
 	Timeout time.Duration
 	// MaxAtOnce lowers the number of commands that share a batch or a transaction, of those that one
@@ -96,7 +99,9 @@ func Start(cfg Config) (*Server, error) {
 	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
 	s.slowInterpreters = make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1))
 	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, maxJobs: cfg.atOnce(maxCombined), queues: map[string]*jobQueue{}}
-	s.held.Limit = maxHeld
+	s.held.Limit = cmp.Or(cfg.MaxHeld, maxHeld)
+	s.scripts.maxBytes = int(s.held.Limit / 4)
+	s.cursors.maxBytes = int(s.held.Limit / 4)
 	cfg.Service.Attach(s)
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)

@@ -185,7 +185,7 @@ func (c *conn) addWatched(ctx context.Context, keys [][]byte) error {
 	for _, key := range keys {
 		size += 2*int64(len(key)) + argOverhead
 	}
-	if !c.held.TryAdd(size, maxHeld) {
+	if !c.held.TryAdd(size, c.held.Budget.Limit) {
 		return errNoMemory
 	}
 	m := &meter{conn: c, call: &call{}}
