@@ -118,6 +118,9 @@ type Config struct {
 	// CacheBytes is the memory for rows and for blocks of the engine's files, in addition to its
 	// memtables; 0 means the default of kv/storage.
 	CacheBytes int64
+	// MemoryBytes is the memory that the node may use, including the cache and the memtables. If it is
+	// small, the budgets for clients shrink. 0 means that there is plenty.
+	MemoryBytes int64
 
 	// DiskReserve is the free disk space, in bytes, below which writes that add data are rejected. 0
 	// means a quarter of the disk, up to 1.5 GiB, and a negative value means no reserve.
@@ -221,6 +224,7 @@ func (c *Config) nodeConfig(members []env.NodeID, addresses map[env.NodeID]strin
 	// The other half of the processors is left to the network, the log and compactions.
 	nc.ApplyLanes = min(max(runtime.GOMAXPROCS(0)/2, 1), env.ApplyLanes)
 	nc.Limits.KeyCountBytes = int(c.cacheBytes() / keyCountShare / int64(max(c.Partitions, 1)))
+	c.scaleBudgets(&nc)
 	for _, id := range members {
 		nc.Members = append(nc.Members, node.Member{ID: id, PeerAddress: addresses[id], ClientAddress: addresses[id]})
 	}

@@ -96,7 +96,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		IsMember:         func(node uint64) bool { return s.peers.IsMember(env.NodeID(node)) },
 		ProgressInterval: s.cfg.EtcdProgressInterval, MaxConns: s.cfg.files().etcd, Requests: s.cfg.EtcdRequests,
 		AskNode: s.kv.ReadLocally, ReadLocal: s.readLocalKeyspace, OpenReplica: s.openKeyspaceReplica,
-		NoSpace: s.keyspaceLacksSpace, Scratch: s.scratch(), Limits: s.cfg.Tuning.Etcd,
+		NoSpace: s.keyspaceLacksSpace, Scratch: s.scratch(), Limits: s.cfg.etcdLimits(),
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
 		Secure:   s.secure, Guard: s.etcdGuard, Diversion: s.diversion, Metrics: metrics, Logger: s.log,

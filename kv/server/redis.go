@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/holdfastdb/holdfast/kv/redis"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // CheckRedisAddress returns an error if other machines could reach the Redis port without
@@ -50,6 +51,7 @@ func (s *Server) serveRedis() (err error) {
 	cfg := redis.Config{
 		Listener: s.redisListener, Service: s.service, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
 		MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis, MaxAtOnce: s.cfg.Tuning.RedisAtOnce,
+		MaxHeld: s.cfg.frontEndBudget(service.DefaultMemory),
 	}
 	if s.secure != nil {
 		cfg.Admit = redis.AdmitTLS(s.service, s.secure.Credentials, s.secure.Optional)

@@ -307,14 +307,14 @@ func (s *Server) serve() {
 		Service: s.service, UnaryTimeout: s.cfg.unaryTimeout, Diversion: s.diversion,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
-		MaxHeld: s.cfg.Tuning.MaxHeld, MaxWatchResponse: s.cfg.Tuning.WatchResponseBytes,
+		MaxHeld: s.cfg.grpcBudget(), MaxWatchResponse: s.cfg.Tuning.WatchResponseBytes,
 	})
 	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
 	s.serveEtcd(metrics) // before anybody can ask for the status of its ports
 	s.registerNode()
 	s.grpc = grpcio.NewServer(grpcio.Services{
 		KV: s.kv, Store: store.New(s.service, s.kv), Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers,
-		Health: s.health, Gate: gate, Diversion: s.diversion,
+		Health: s.health, Gate: gate, Diversion: s.diversion, Heap: s.cfg.heap(),
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)

@@ -226,6 +226,13 @@ var settingRows = map[string]func(*settingTest){
 		require.InEpsilon(t, 1<<20, rows, 0.01)
 		t.expect(reaches{"engine.opts.CacheBytes": 3 << 20})
 	},
+	"MemoryBytes": func(t *settingTest) {
+		t.MemoryBytes = 512<<20 + storage.DefaultCache + storage.DefaultMemTables
+		t.Etcd = []Keyspace{{Name: "a", Address: "127.0.0.1:0"}}
+		t.withRedis().expect(reaches{
+			"kv.cfg.MaxHeld": 64 << 20, "redis.held.Limit": 64 << 20, "etcd.cfg.Limits.Memory": 256 << 20, "etcd.cfg.Limits.Heap": 512 << 20,
+		})
+	},
 	"DiskReserve": func(t *settingTest) {
 		disk := memfs.NewDisk(1)
 		disk.SetCapacity(1 << 30)
