@@ -13,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/server"
-	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
 // CheckCommand is `check host`, with the settings of `server`.
@@ -73,11 +72,8 @@ func (o *options) needs(cfg *server.Config) *hostNeeds {
 	if o.waitForPeers {
 		n.Seeds = nil // the same nodes
 	}
-	if m, err := o.divideMemory(availableMemory()); err == nil {
-		n.Memory = m.heap
-		if !storage.InHeap {
-			n.Memory += m.cache + storage.DefaultMemTables
-		}
+	if m, err := o.divideMemory(availableMemory()); err == nil && m.total() > 0 {
+		n.Memory = m.total() + programBytes
 	}
 	return n
 }

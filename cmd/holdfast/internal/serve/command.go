@@ -265,7 +265,8 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 		Partitions: o.partitions, Replicas: o.replicas, SettingsGiven: o.settingsGiven, KeyTags: o.keyTags, Zone: o.zone, Weight: o.weight, DeadAfter: o.deadAfter,
 		SpreadLeaders: o.spread,
 		TLSDir:        o.tlsDir, TLSOptional: o.tlsOptional, Insecure: o.insecure,
-		CacheBytes: mem.cache, CompactBytes: compact, DiskReserve: reserve, LeaseReads: o.lease, MaxClockDrift: o.drift,
+		CacheBytes: mem.cache, MemoryBytes: o.budget(mem, availableMemory()),
+		CompactBytes: compact, DiskReserve: reserve, LeaseReads: o.lease, MaxClockDrift: o.drift,
 	}, nil
 }
 

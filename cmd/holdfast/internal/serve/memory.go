@@ -21,6 +21,8 @@ const (
 	// minHeap and maxHeap bound the automatic --memory-limit, without what the engine has in the
 	// heap.
 	minHeap, maxHeap = 128 << 20, 2 << 30
+	// programBytes is the resident part of the executable, which Go's memory limit does not count.
+	programBytes = 48 << 20
 )
 
 // memory is how a node divides the memory that it may use.
@@ -29,6 +31,28 @@ type memory struct {
 	cache int64
 	// heap is the heap size above which garbage is collected more often, or 0 for no limit.
 	heap int64
+}
+
+// total returns the memory of the heap and the engine, or 0 if it has no limit.
+func (m memory) total() int64 {
+	if m.heap == 0 || storage.InHeap {
+		return m.heap
+	}
+	return m.heap + m.cache + storage.DefaultMemTables
+}
+
+// usable returns what the heap and the engine may take of the available memory. An eighth is for the
+// stacks of threads, fragmentation and the system's cache of files.
+func usable(available int64) int64 { return available/8*7 - programBytes }
+
+// budget returns server.Config.MemoryBytes. Only a limit that was set can lower it, since the
+// automatic one leaves all budgets their standard sizes wherever the machine has room for them.
+func (o *options) budget(m memory, available int64) int64 {
+	bytes := max(usable(available), minHeap)
+	if o.memory != autoSize && m.heap > 0 {
+		bytes = min(bytes, m.total())
+	}
+	return bytes
 }
 
 // availableMemory is what the machine, the container and GOMEMLIMIT leave to the process.
@@ -59,8 +83,7 @@ func (o *options) divideMemory(available int64) (memory, error) {
 	}
 	if o.memory == autoSize {
 		engine := m.cache + storage.DefaultMemTables
-		// An eighth is for the stacks of threads, fragmentation and the system's cache of files.
-		m.heap = min(max(available/8*7-engine, minHeap), maxHeap)
+		m.heap = min(max(usable(available)-engine, minHeap), maxHeap)
 		if storage.InHeap {
 			m.heap += engine
 		}

@@ -21,13 +21,13 @@ func TestMemoryIsDivided(t *testing.T) {
 		return m
 	}
 	for available, want := range map[int64]memory{
-		256 * mib: {64 * mib, 128 * mib}, 512 * mib: {64 * mib, 224 * mib}, 2 * gib: {256 * mib, 1376 * mib},
+		256 * mib: {64 * mib, 128 * mib}, 512 * mib: {64 * mib, 176 * mib}, 2 * gib: {256 * mib, 1328 * mib},
 		8 * gib: {gib, 2 * gib}, 256 * gib: {2 * gib, 2 * gib},
 	} {
 		m := divide(available, autoSize, autoSize)
 		require.Equal(t, want, m, "%d MiB", available/mib)
 		if available >= 512*mib {
-			require.LessOrEqual(t, m.cache+storage.DefaultMemTables+m.heap, available/8*7)
+			require.LessOrEqual(t, m.cache+storage.DefaultMemTables+m.heap+programBytes, available/8*7)
 		}
 	}
 	require.Equal(t, memory{3 * gib, 2 * gib}, divide(8*gib, "3GiB", autoSize))

@@ -108,9 +108,9 @@ var flagRows = map[string]flagRow{
 		percent, _ := collectorOfANode(t, func(o *options) { o.gcPercent = r.options.gcPercent })
 		require.Equal(t, 170, percent)
 	}},
-	"memory-limit": {value: "7GiB", effect: func(t *testing.T, r *resolved) {
+	"memory-limit": {value: "300MiB", changes: fields{"MemoryBytes": memory{cache: 64 << 20, heap: 300 << 20}.total()}, effect: func(t *testing.T, r *resolved) {
 		_, limit := collectorOfANode(t, func(o *options) { o.memory = r.options.memory })
-		require.Equal(t, int64(7<<30), limit)
+		require.Equal(t, int64(300<<20), limit)
 	}},
 }
 
