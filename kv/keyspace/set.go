@@ -68,7 +68,8 @@ type space struct {
 	// replacement, if set, is the other side of the keyspace, with an unfinished load. The keyspace
 	// itself then has none.
 	replacement *space
-	// history identifies the changes of the keyspace in a HistoryIndex. Only a frozen copy has an index.
+	// history identifies the changes of the keyspace in a HistoryIndex. Only a frozen copy has an
+	// index.
 	history *historyID
 	index   *HistoryIndex
 }
