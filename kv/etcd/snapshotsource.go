@@ -38,8 +38,8 @@ type freshness struct {
 	stale bool
 }
 
-// askFreshness makes a linearizable read. An outage is no error, because that is when operators need
-// a snapshot most.
+// askFreshness makes a linearizable read. An outage is no error, because that is when operators
+// need a snapshot most.
 func (c *call) askFreshness(ctx context.Context) (freshness, error) {
 	c.from.Returned = nil // The client has chosen this node.
 	r, err := c.readPartNearby(ctx, &etcdpb.Query{Summary: true}, c.allKeys(auth.Read))

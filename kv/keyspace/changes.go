@@ -76,8 +76,8 @@ func (r *changeReader) readTo(end position) error {
 	return r.scanUnknown(end)
 }
 
-// scanUnknown scans a part of the history that the index lacks, and adds it if it was mostly read in
-// vain.
+// scanUnknown scans a part of the history that the index lacks, and adds it if it was mostly read
+// in vain.
 func (r *changeReader) scanUnknown(end position) error {
 	if r.index == nil {
 		return r.scanTo(end, nil)

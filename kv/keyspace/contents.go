@@ -43,8 +43,8 @@ func (p placed) version(value []byte) Version {
 	return Version{Revision: p.revision, Sub: int64(p.index), Deleted: p.deleted, Size: int(p.size), Value: value}
 }
 
-// Contents returns the contents of a keyspace. The set and its engine must not change while they are
-// read.
+// Contents returns the contents of a keyspace. The set and its engine must not change while they
+// are read.
 func (s *Set) Contents(name []byte) *Contents {
 	k, _, _ := s.find(name)
 	return &Contents{k: k, batchSize: contentsBatch}

@@ -8,8 +8,8 @@ import (
 // HistoryIndex remembers which keys the changes in parts of the history have (ETCD-15). After an
 // outage, many watches search the same part for a few keys each, and only the first one reads it.
 //
-// One index serves the frozen sets of all keyspaces on a node. It affects no result, and is not safe
-// for concurrent use.
+// One index serves the frozen sets of all keyspaces on a node. It affects no result, and is not
+// safe for concurrent use.
 type HistoryIndex struct {
 	// MaxBytes bounds its memory.
 	MaxBytes int

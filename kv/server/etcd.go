@@ -135,8 +135,8 @@ func (s *Server) groupOfKeyspace(name []byte) raft.GroupID {
 	return node.TheGroup
 }
 
-// storedKeyspaces returns the keyspaces in this node's replica of a keyspace's partition, as they are
-// now. The caller must call release, unless there is no replica, for which it returns nil.
+// storedKeyspaces returns the keyspaces in this node's replica of a keyspace's partition, as they
+// are now. The caller must call release, unless there is no replica, for which it returns nil.
 func (s *Server) storedKeyspaces(ctx context.Context, name []byte) (_ *machine.StoredKeyspaces, release func(), _ error) {
 	var partition raft.GroupID
 	if err := s.loop.Call(ctx, func() { partition = s.groupOfKeyspace(name) }); err != nil {

@@ -66,8 +66,8 @@ func TestStalledSnapshotsAreDeleted(t *testing.T) {
 	})
 }
 
-// withoutReplica returns a node of a cluster with one replica that lacks that of the keyspace a, and
-// the node that has it.
+// withoutReplica returns a node of a cluster with one replica that lacks that of the keyspace a,
+// and the node that has it.
 func (c *cluster) withoutReplica() (other, owner env.NodeID) {
 	for _, id := range sortedIDs(c.members) {
 		if replica := must(c.servers[id].openKeyspaceReplica(c.t.Context(), []byte("a"))); replica != nil {

@@ -15,8 +15,8 @@ func (h Heap) Scale(standard int) int {
 	return int(int64(standard) * int64(h) / standardHeap)
 }
 
-// Divide returns the limit of a front end's Budget, given its standard limit and the sum of those of
-// the node's front ends. Together they get at most three quarters of the heap. The rest is for
+// Divide returns the limit of a front end's Budget, given its standard limit and the sum of those
+// of the node's front ends. Together they get at most three quarters of the heap. The rest is for
 // responses that overshoot a limit, for the node itself, and for garbage.
 func (h Heap) Divide(standard, sum int64) int64 {
 	room := int64(h) / 4 * 3

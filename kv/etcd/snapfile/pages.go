@@ -87,8 +87,8 @@ func (w *pageWriter) begin(l layout) {
 	w.write(freelistPage, 0, nil, nil)
 }
 
-// treeWriter writes the B+ tree of a bucket from its leaves upward. It keeps one unfinished node for
-// each level.
+// treeWriter writes the B+ tree of a bucket from its leaves upward. It keeps one unfinished node
+// for each level.
 type treeWriter struct {
 	pages *pageWriter
 	// flags are those of all elements of its leaves.

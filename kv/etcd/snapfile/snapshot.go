@@ -61,7 +61,8 @@ type Snapshot struct {
 	progress Progress
 }
 
-// New returns a snapshot, which the caller must close. It takes over the contents, also if it fails.
+// New returns a snapshot, which the caller must close. It takes over the contents, also if it
+// fails.
 func New(ctx context.Context, c Contents, progress Progress) (_ *Snapshot, err error) {
 	slices.SortFunc(c.Leases, func(a, b Lease) int { return cmp.Compare(uint64(a.ID), uint64(b.ID)) })
 	c.Leases = slices.CompactFunc(c.Leases, func(a, b Lease) bool { return a.ID == b.ID })

@@ -41,8 +41,8 @@ func (m memory) total() int64 {
 	return m.heap + m.cache + storage.DefaultMemTables
 }
 
-// usable returns what the heap and the engine may take of the available memory. An eighth is for the
-// stacks of threads, fragmentation and the system's cache of files.
+// usable returns what the heap and the engine may take of the available memory. An eighth is for
+// the stacks of threads, fragmentation and the system's cache of files.
 func usable(available int64) int64 { return available/8*7 - programBytes }
 
 // budget returns server.Config.MemoryBytes. Only a limit that was set can lower it, since the
