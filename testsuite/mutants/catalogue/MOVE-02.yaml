@@ -9,4 +9,4 @@ edits:
   - package: kv/etcd/snapfile
     func: Snapshot.write
     old: 'newest < s.Revision'
-    new: 'false'
+    new: 'newest < 0'
