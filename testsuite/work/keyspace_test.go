@@ -165,7 +165,7 @@ func keyspaceList(r *run) {
 		answer, err := r.machine.QueryKeyspace(keyspaceName, query, shortQuery)
 		require.NoError(r.t, err)
 		view := answer.View
-		answer, err = view.Query(keyspaceName, query)
+		answer, err = view.Query(keyspaceName, query, nil)
 		require.NoError(r.t, errors.Join(err, view.Close()))
 		var reply etcdpb.Reply
 		require.NoError(r.t, proto.Unmarshal(answer.Reply, &reply))
