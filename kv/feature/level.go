@@ -31,6 +31,9 @@ const (
 	LevelQuotas = 9
 	// LevelReplacement lets a keyspace keep its contents until those that replace them are complete.
 	LevelReplacement = 10
+	// LevelPermissions makes nodes confirm their list of users, and lets a keyspace check the keys of
+	// a lease against a client's grants. It is the same level as LevelReplacement.
+	LevelPermissions = 10
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelReplacement
 )

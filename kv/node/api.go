@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -76,6 +77,10 @@ func (n *Node) OnMembersChanged(fn func(map[env.NodeID]string)) {
 // OnUsers calls fn with the users of the cluster, as soon as they are known and whenever they
 // change.
 func (n *Node) OnUsers(fn func(*users.List)) { n.control.Directory.OnUsers(fn) }
+
+// OnConfirmation makes the node confirm that its list of users is current, and calls fn with each
+// result (NODE-41).
+func (n *Node) OnConfirmation(fn func(control.Confirmation)) { n.control.Confirmer.OnChange(fn) }
 
 // LocateBy sets a function that returns the current address of a node, or "".
 func (n *Node) LocateBy(fn func(env.NodeID) string) { n.control.Directory.LocateBy(fn) }

@@ -92,4 +92,6 @@
 //	NODE-39 Lists and long queries of keyspaces read an engine snapshot, off the apply lanes.
 //	NODE-40 A follower whose state machine keeps a query of a keyspace waiting rejects it soon, and
 //	        rejects further ones until it has caught up.
+//	NODE-41 A node's confirmation of its list of users ends users.ConfirmedFor after a moment at
+//	        which the driver, or a majority of the nodes, had no newer list.
 package node

@@ -4,7 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"time"
 )
+
+// ConfirmedFor is how long a node uses its list after it has last learned that the list is current.
+// It is therefore also how long a change waits for a node that does not respond, and all programs
+// must agree on it.
+const ConfirmedFor = 5 * time.Second
 
 // Limits of a list.
 const (

@@ -15,6 +15,7 @@
 //   - The Rejoiner gets new replicas for a node that lost its data.
 //   - The Operator serves the requests of operators.
 //   - Startup determines when the node is ready.
+//   - The Confirmer determines whether the node may rely on its list of users.
 //
 // The package is deterministic. All methods are called on the node's event loop, and work that may
 // block runs as a job of the host. The invariants that comments cite (NODE-n) are listed in

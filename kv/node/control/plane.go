@@ -97,6 +97,7 @@ type Plane struct {
 	Operator  *Operator
 	Startup   *Startup
 	Isolation *Isolation
+	Confirmer *Confirmer
 }
 
 // New returns a control plane that starts from the partition table stored in the engine, if any.
@@ -120,5 +121,6 @@ func New(cfg Config, deps Deps) (*Plane, error) {
 		Operator:  &Operator{local: l, dir: dir, levels: levels, driver: driver},
 		Startup:   &Startup{local: l, dir: dir, rejoiner: rejoiner},
 		Isolation: &Isolation{local: l, agent: agent, polled: deps.Host.Now()},
+		Confirmer: newConfirmer(l, dir, driver),
 	}, dir.load(deps.Engine)
 }

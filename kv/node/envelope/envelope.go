@@ -58,6 +58,8 @@ const (
 	// KindPing asks for a KindPong. Neither has any contents, and older versions drop both.
 	KindPing Kind = 16
 	KindPong Kind = 17
+	// KindUsersCheck carries a UsersCheck, from feature level 10 on.
+	KindUsersCheck Kind = 18
 )
 
 // Limits of the lists and strings in a message.
@@ -207,6 +209,8 @@ type Message struct {
 	Probe     health.Probe
 	Shortage  health.Shortage
 	Complaint placement.Complaint
+	// UsersCheck is a question or an answer.
+	UsersCheck UsersCheck
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
 	Chunk transfer.Chunk
 	Ack   transfer.Ack
@@ -259,6 +263,8 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Shortage = health.Shortage(r.Upto(uint64(health.Exhausted)))
 	case KindComplaint:
 		m.Complaint = decodeComplaint(&r)
+	case KindUsersCheck:
+		m.UsersCheck = decodeUsersCheck(&r)
 	case KindPing, KindPong:
 	case KindTxn:
 		m.Txn = r.Rest()

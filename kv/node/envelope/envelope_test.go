@@ -93,6 +93,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendComplaint(nil, &placement.Complaint{Store: 300, Own: placement.Full, Unreachable: []uint64{2, 5}}))
 	f.Add(AppendPing(nil, true))
+	f.Add(AppendUsersCheck(nil, UsersCheck{Run: 1 << 63, Asked: 300, Step: UsersOfDriver, Version: 7}))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
 	f.Add(AppendLeaderChecks(nil, KindLeaderCheck, []LeaderCheck{{Group: 1, Generation: 0, Term: 2, Round: 300}, {Group: 2, Generation: 1, Term: 3, Round: 4}}))
 	f.Add([]byte{Version})
@@ -141,6 +142,8 @@ func reencode(d *Message) []byte {
 		return AppendShortage(nil, d.Shortage)
 	case d.Kind == KindComplaint:
 		return AppendComplaint(nil, &d.Complaint)
+	case d.Kind == KindUsersCheck:
+		return AppendUsersCheck(nil, d.UsersCheck)
 	case d.Kind == KindPing, d.Kind == KindPong:
 		return AppendPing(nil, d.Kind == KindPong)
 	case d.Kind == KindProbe:
