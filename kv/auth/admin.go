@@ -43,6 +43,7 @@ func AuthorizeAccess(c *Call, req *kvpb.AccessRequest) error {
 	case revokes(req, string(c.who.Role), c.who.Name):
 		return fmt.Errorf("%s cannot revoke itself: use the certificate of another operator", c.who.Identity)
 	}
+	c.operates = !export
 	return nil
 }
 

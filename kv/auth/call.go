@@ -20,6 +20,10 @@ type Call struct {
 	who     *Principal
 	address string
 	permit  Permit
+	// currency is that of the list from which permit was derived.
+	currency Currency
+	// operates is set if the call may change the cluster.
+	operates bool
 	// tickets caches the tickets of the sessions in use, which saves a hash for each write.
 	tickets map[uint64]uint64
 }
@@ -35,7 +39,7 @@ func (g *Guard) BeginCall(method string, credentials Credentials, address string
 	if err != nil {
 		return nil, g.deny(nil, address, err)
 	}
-	c := &Call{guard: g, who: who, address: address}
+	c := &Call{guard: g, who: who, address: address, operates: required&Operate != 0}
 	switch err = c.Refresh(); {
 	case err != nil:
 	case !known:
@@ -57,6 +61,7 @@ func (c *Call) methodNotPermitted(method string, required Permissions) error {
 
 // Refresh reloads the client's permissions (ACCESS-4). After an error the client has none.
 func (c *Call) Refresh() error {
+	c.currency = c.guard.Currency(c.who)
 	permit, err := c.guard.permit(c.who)
 	if err != nil {
 		permit = Permit{who: c.who}
@@ -66,14 +71,21 @@ func (c *Call) Refresh() error {
 }
 
 // Reconfirm returns an error if the client has lost any permission of its role since the last
-// Refresh. A request can arrive long after its call was authorized.
+// Refresh. A request can arrive long after its call was authorized. It returns ErrUnconfirmed
+// if the call may change the cluster, and the list of users may be out of date.
 func (c *Call) Reconfirm() error {
 	had := c.permit.permissions
 	if err := c.Refresh(); err != nil || had&^c.permit.permissions != 0 {
 		return fmt.Errorf("%s has lost its permissions", c.who.Identity)
 	}
+	if c.operates && c.currency < Confirmed {
+		return ErrUnconfirmed
+	}
 	return nil
 }
+
+// Currency returns the currency of the permissions as of the last Refresh.
+func (c *Call) Currency() Currency { return c.currency }
 
 // AuthorizeRequest checks a request against the permissions as of the last Refresh. It returns the
 // response if the request is rejected. Otherwise it sets req.User and returns nil.
@@ -83,6 +95,8 @@ func (c *Call) AuthorizeRequest(req *kvpb.Request) *kvpb.Response {
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_UNAVAILABLE, Message: c.who.String() + " is not known as a member of the cluster"}
 	case err != nil:
 		return DeniedResponse(req.Id, c.deny(err))
+	case c.currency < CurrencyFor(req):
+		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_UNAVAILABLE, Message: ErrUnconfirmed.Error()}
 	case c.permit.hasAllKeys():
 	case req.Session != 0 && req.Ticket != c.ticket(req.Session):
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_SESSION_UNKNOWN, Message: "the request lacks the ticket of its session: open a new one, and send its ticket"}
@@ -159,6 +173,9 @@ func (c *Call) Amend(req *kvpb.Request, resp *kvpb.Response) *kvpb.Response {
 		return resp
 	}
 	_ = c.Refresh() // after an error every check fails
+	if len(resp.Changes) > 0 && c.currency < Confirmed {
+		return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_UNAVAILABLE, Watching: resp.Watching, Message: ErrUnconfirmed.Error()}
+	}
 	for _, change := range resp.Changes {
 		if err := c.permit.CheckKey(change.Key, Read); err != nil {
 			// The error would reveal the key. The client retries the watch, and then learns the

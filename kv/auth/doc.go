@@ -28,4 +28,7 @@
 //	ACCESS-8  The certificates of a keyspace's own CA, the secrets of its users, and the tokens that
 //	          its logins return are accepted only at its port, and only for its keys. If a keyspace
 //	          requires users, each of them needs a grant.
+//	ACCESS-9  A node changes nothing for a client, and reveals no key to it, unless it has recently
+//	          confirmed its list of users. A node whose replicas are as old as its list may still
+//	          serve stale reads.
 package auth

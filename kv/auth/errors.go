@@ -11,6 +11,8 @@ var (
 	// ErrNoList means that the node has no list of users yet, and so cannot authorize the client
 	// (ACCESS-4).
 	ErrNoList = errors.New("this node does not know the users of its cluster yet: try again, or use another node")
+	// ErrUnconfirmed means that the node's list of users may be out of date (ACCESS-9).
+	ErrUnconfirmed = errors.New("this node cannot reach the other nodes to confirm that its permissions are current: try again, or use another node")
 	// ErrBusy means that a password could not be checked in time.
 	ErrBusy = errors.New("too many passwords are being checked: try again, or use a token")
 	// ErrSecret means that a token or password is not valid, or no longer valid.
@@ -48,7 +50,9 @@ func rejection(code kvpb.Reason, format string, args ...any) error {
 
 // IsTemporary reports whether an error of this package means that the node could not decide, so
 // that the client should try again.
-func IsTemporary(err error) bool { return errors.Is(err, ErrNoList) || errors.Is(err, ErrBusy) }
+func IsTemporary(err error) bool {
+	return errors.Is(err, ErrNoList) || errors.Is(err, ErrUnconfirmed) || errors.Is(err, ErrBusy)
+}
 
 // ReasonOf classifies an error of this package that is not temporary.
 func ReasonOf(err error) Reason {

@@ -17,10 +17,12 @@ type Guard struct {
 	isMember func(node uint64) bool
 	index    atomic.Pointer[userIndex]
 	// changed is closed and replaced after each change of index.
-	changed   atomic.Pointer[chan struct{}]
-	passwords passwords
-	sessions  rateLimit[sessionKey]
-	audit     auditLog
+	changed atomic.Pointer[chan struct{}]
+	// confirmation is nil until SetConfirmed is called.
+	confirmation atomic.Pointer[confirmation]
+	passwords    passwords
+	sessions     rateLimit[sessionKey]
+	audit        auditLog
 }
 
 // userIndex is a list of users, with an index by the hashes of their tokens.

@@ -104,7 +104,7 @@ func TestNewSessionsAreBounded(t *testing.T) {
 
 // RES-7: a user who may not write what it reserves counts as a reader, whatever it claims.
 func TestReservationsOfReadersAreShared(t *testing.T) {
-	c := &Call{guard: newGuard(), who: app, permit: *permitOf(t)}
+	c := &Call{guard: newGuard(), who: app, currency: Confirmed, permit: *permitOf(t)}
 	for key, shared := range map[string]bool{"r": true, "x": false} {
 		for _, req := range []*kvpb.Request{
 			{Kind: kvpb.RequestKind_READ, Reservation: 1, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte(key)}}},

@@ -3,6 +3,7 @@ package grpcio
 import (
 	"context"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -72,6 +73,25 @@ func denialStatus(err error) error {
 		return withResponse(status.New(codes.PermissionDenied, denial.Message), responseFor(denial))
 	}
 	return status.Error(codes.PermissionDenied, denial.Message)
+}
+
+// awaitCurrency delays a plain call, whose client may not retry, while a node that has just started
+// confirms its list of users. If that fails, the request is rejected when it is authorized.
+func (k *KV) awaitCurrency(ctx context.Context, req *kvpb.Request) {
+	if call := authenticatedCall(ctx); call != nil && k.cfg.Service != nil {
+		patience := k.cfg.RouteTimeout
+		if deadline, ok := ctx.Deadline(); ok {
+			patience = min(patience, time.Until(deadline)/2)
+		}
+		_ = k.cfg.Service.AwaitCurrency(ctx, service.CallerOf(call), auth.CurrencyFor(req), patience)
+	}
+}
+
+// mayForward reports whether a call may go on to another node. A stale read that was authorized
+// with an old list of users must not, since that node may have new values (ACCESS-9).
+func mayForward(ctx context.Context) bool {
+	call := authenticatedCall(ctx)
+	return !isForwarded(ctx) && (call == nil || call.Currency() == auth.Confirmed)
 }
 
 func addressOf(ctx context.Context) string {

@@ -119,8 +119,12 @@ func (c *conn) login(name string, secret []byte) (errText string) {
 }
 
 // authorize returns the error reply if the client's current permissions do not pass a check, and ""
-// if they do.
+// if they do. It waits if the node has to confirm its list of users first.
 func (c *conn) authorize(check func(*auth.Permit) error) (errText string) {
+	cfg := &c.server.cfg
+	if err := cfg.Service.AwaitCurrency(c.alive, c.caller, auth.Confirmed, cfg.Timeout); err != nil {
+		return errorText(err)
+	}
 	return errorText(c.caller.Authorize(check))
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -107,12 +108,20 @@ func (s *Server) newGate() *grpcio.Gate {
 	}
 	if s.secure != nil {
 		s.guard = s.etcdGuard
+		s.node.OnConfirmation(s.setConfirmed)
 		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node expires, or a CA in its chain if that is earlier, in seconds since 1970.",
 			func() float64 { return float64(s.secure.Credentials.Expires().Unix()) })
 		gauge("holdfast_certificate_reload_failed", "1 if the files in --tls-dir were rejected, and the node still uses earlier ones. The log has the reason.",
 			func() float64 { return oneIf(s.secure.Credentials.ReloadFailed()) })
 	}
 	return &grpcio.Gate{Secure: s.secure, Guard: s.guard}
+}
+
+// setConfirmed passes a confirmation of the list of users to the guard. The clocks are read in the
+// order in which a pause between them shortens the confirmation.
+func (s *Server) setConfirmed(c control.Confirmation) {
+	now := time.Now()
+	s.guard.SetConfirmed(now.Add(c.Until.Sub(s.host.Now())), c.Frozen)
 }
 
 // newDeniedCounter registers the metric of denied calls, and returns the function that counts one.

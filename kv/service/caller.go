@@ -2,7 +2,9 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -95,6 +97,49 @@ func (c Caller) May(check func(*auth.Permit) error) bool {
 		return nil
 	})
 	return denied == nil && failed == nil
+}
+
+// lacks reports whether the node's list of users is not current enough for the client.
+func (c Caller) lacks(required auth.Currency) bool {
+	return c.who != nil && c.guard.Currency(c.who) < required
+}
+
+// AwaitCurrency waits until the node's list of users is current enough for the checks that follow
+// (ACCESS-9). It fails only when ctx ends.
+func (c Caller) AwaitCurrency(ctx context.Context, required auth.Currency) *Error {
+	if c.who == nil {
+		return nil
+	}
+	err := c.guard.AwaitCurrency(ctx, c.who, required)
+	if err == nil {
+		return nil
+	}
+	if cause, ok := errors.AsType[*Error](context.Cause(ctx)); ok {
+		return cause
+	}
+	return Denial(err)
+}
+
+// AwaitCurrency is Caller.AwaitCurrency for a call that does not pass through Execute. It also gives
+// up after some time, when the node stops, and when it is cut off.
+func (s *Service) AwaitCurrency(ctx context.Context, caller Caller, required auth.Currency, patience time.Duration) *Error {
+	if !caller.lacks(required) {
+		return nil
+	}
+	ctx, _, release := s.callContext(ctx, Origin{}, s.stopping)
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return caller.AwaitCurrency(ctx, required)
+}
+
+// AuthorizeConfirmed is Authorize with a confirmed list of users, for which it waits until ctx ends.
+// A stream calls it before it sends new values.
+func (c Caller) AuthorizeConfirmed(ctx context.Context, check func(*auth.Permit) error) *Error {
+	if err := c.AwaitCurrency(ctx, auth.Confirmed); err != nil {
+		return err
+	}
+	return c.Authorize(check)
 }
 
 // awaitDenial blocks for as long as an authenticated client passes a check (ACCESS-4), and then

@@ -2,6 +2,8 @@ package access
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -55,4 +57,24 @@ func TestAChangeIsCertainOnlyOnNodesThatReportedIt(t *testing.T) {
 	}
 	line.Started(1)
 	require.True(t, line.Since(mark, 1).MayAllow(ann, write))
+}
+
+// PERM-3
+func TestANodeThatMissesAChangeCannotConfirmItsList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		line, write := NewTimeline(3), Need{Permission: Write, Key: "a"}
+		mayWrite := func() bool { return line.ConfirmedSince(line.Mark(), 3).MayAllow(ann, write) }
+		line.Request(after(t, List{}, Change{Action: Revoke}))
+		line.Confirm(9)
+		line.Started(3)
+		require.False(t, mayWrite(), "only the driver confirms the list of a node that has just started")
+		line.Reported(1, 9)
+		time.Sleep(time.Minute)
+		require.True(t, mayWrite(), "nodes 2 and 3 are a majority")
+		line.Reported(2, 9)
+		require.True(t, mayWrite())
+		time.Sleep(confirmationsEnd)
+		require.False(t, mayWrite())
+		require.True(t, line.Since(line.Mark(), 3).MayAllow(ann, write))
+	})
 }

@@ -11,4 +11,7 @@
 //	       last start, and no list that the operator has not requested yet.
 //	PERM-2 A call may take several steps, each under another list. It may be allowed if each of its
 //	       needs is met by some possible list, and denied if any need is not met by one of them.
+//	PERM-3 A write, or a change that a watch delivers, needs a list that the node has confirmed. That
+//	       is none which was replaced before the node started, unless it has waited long for the
+//	       driver, and none which all other nodes have replaced some seconds ago.
 package access

@@ -4,6 +4,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
+)
+
+// The documented times of PERM-3 are 5 s and 10 s. These leave room for clocks that drift.
+const (
+	confirmationsEnd = 7 * time.Second
+	awaitsDriver     = 7 * time.Second
 )
 
 // AnyNode stands for the node of a call whose client chooses the nodes itself.
@@ -24,11 +31,33 @@ type Timeline struct {
 	starts []int
 	// restarts has the node of each start.
 	restarts []int
+	// started has the newest confirmed list at the last start of each node.
+	started []milestone
+	// spread has each change of the newest confirmed list that all running nodes but one have.
+	spread []milestone
+}
+
+// milestone is the index of a list at a time.
+type milestone struct {
+	at   time.Time
+	list int
 }
 
 // NewTimeline returns the timeline of a new cluster.
 func NewTimeline(nodes int) *Timeline {
-	return &Timeline{lists: []List{{}}, versions: []uint64{0}, oldest: make([]int, nodes), starts: make([]int, nodes)}
+	return &Timeline{
+		lists: []List{{}}, versions: []uint64{0}, oldest: make([]int, nodes), starts: make([]int, nodes),
+		started: make([]milestone, nodes), spread: []milestone{{}},
+	}
+}
+
+// noteSpread must be called when oldest has changed.
+func (t *Timeline) noteSpread() {
+	sorted := slices.Sorted(slices.Values(t.oldest))
+	list := min(sorted[min(1, len(sorted)-1)], len(t.versions)-1)
+	if list != t.spread[len(t.spread)-1].list {
+		t.spread = append(t.spread, milestone{time.Now(), list})
+	}
 }
 
 // Newest returns the list that was requested last.
@@ -45,6 +74,8 @@ func (t *Timeline) Started(node int) {
 	t.oldest[node-1] = 0
 	t.starts[node-1]++
 	t.restarts = append(t.restarts, node)
+	t.started[node-1] = milestone{time.Now(), len(t.versions) - 1}
+	t.noteSpread()
 }
 
 // Starts returns how often a node has started. An observation of the node only counts if that
@@ -52,7 +83,10 @@ func (t *Timeline) Started(node int) {
 func (t *Timeline) Starts(node int) int { return t.starts[node-1] }
 
 // Stopped records that a node does not run.
-func (t *Timeline) Stopped(node int) { t.oldest[node-1] = down }
+func (t *Timeline) Stopped(node int) {
+	t.oldest[node-1] = down
+	t.noteSpread()
+}
 
 // Reported records the version of a node's table, and reports whether it has the newest list.
 func (t *Timeline) Reported(node int, version uint64) bool {
@@ -61,6 +95,7 @@ func (t *Timeline) Reported(node int, version uint64) bool {
 			t.oldest[node-1] = max(t.oldest[node-1], i)
 		}
 	}
+	t.noteSpread()
 	return t.oldest[node-1] == len(t.lists)-1
 }
 
@@ -68,10 +103,11 @@ func (t *Timeline) Reported(node int, version uint64) bool {
 type Mark struct {
 	oldest   []int
 	restarts int
+	at       time.Time
 }
 
 // Mark returns the present state.
-func (t *Timeline) Mark() Mark { return Mark{slices.Clone(t.oldest), len(t.restarts)} }
+func (t *Timeline) Mark() Mark { return Mark{slices.Clone(t.oldest), len(t.restarts), time.Now()} }
 
 // Since returns the lists that a node may have enforced between a mark and now (PERM-1).
 func (t *Timeline) Since(m Mark, node int) Possible {
@@ -83,6 +119,23 @@ func (t *Timeline) Since(m Mark, node int) Possible {
 		oldest = 0
 	}
 	return t.lists[oldest:]
+}
+
+// ConfirmedSince returns those lists of Since that the node may have confirmed (PERM-3).
+func (t *Timeline) ConfirmedSince(m Mark, node int) Possible {
+	oldest := down
+	for _, s := range slices.Backward(t.spread) {
+		oldest = min(oldest, s.list)
+		if m.at.Sub(s.at) >= confirmationsEnd {
+			break
+		}
+	}
+	if node != AnyNode && !slices.Contains(t.restarts[m.restarts:], node) {
+		if start := t.started[node-1]; time.Since(start.at) < awaitsDriver {
+			oldest = max(oldest, start.list)
+		}
+	}
+	return t.lists[max(oldest, len(t.lists)-len(t.Since(m, node))):]
 }
 
 // Possible are the lists that may have been in effect during a call.

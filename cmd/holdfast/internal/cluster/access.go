@@ -18,7 +18,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 	"github.com/holdfastdb/holdfast/kv/auth"
@@ -36,7 +35,8 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 		Use:   "access",
 		Short: "Manage users: their permissions, tokens and passwords",
 		Long: "Show and change the users and permissions of a secure, sharded cluster. The commands require an operator's\n" +
-			"certificate. They return once every node that responds has the change, which also applies to open connections.",
+			"certificate. They return once every node that responds has the change, which also applies to open connections,\n" +
+			"and the other nodes have stopped relying on the old permissions.",
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	for _, sub := range []*cobra.Command{s.accessList(), s.accessUser(), s.accessToken(), s.accessPassword(), s.accessRevoke()} {
@@ -270,48 +270,13 @@ func (s accessCommands) changeAccess(ctx context.Context, what string, req *kvpb
 	if err != nil {
 		return err
 	}
-	behind, _ := s.awaitTable(ctx, resp.TableVersion)
-	s.warnOfUnconfirmed(behind)
+	spread := s.awaitTable(ctx, resp.TableVersion)
+	s.warnOfUnconfirmed(spread)
 	if object == nil {
 		object = map[string]any{}
 	}
-	object["done"], object["unconfirmed"] = true, behind
+	object["done"], object["unconfirmed"] = true, spread.behind
 	return s.print(object, "%s", text)
-}
-
-func (s accessCommands) warnOfUnconfirmed(addresses []string) {
-	for _, address := range addresses {
-		s.streams.Talk("warning: the node at %s has not confirmed the change: it enforces the old permissions until it reaches the other nodes", address)
-	}
-}
-
-// awaitTable waits up to --wait until all responding nodes have a version of the table. It returns
-// the addresses of the members that may lack it. settled is false if one of those members responds,
-// or if no node does.
-func (s accessCommands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
-	for until := time.Now().Add(s.wait); ; {
-		members, answered := map[uint64]string{}, map[uint64]uint64{}
-		for _, r := range nodestatus.QueryAll(ctx, s.Endpoints) {
-			answered[r.Status.GetNode()] = r.Status.GetTableVersion()
-			for _, m := range r.Status.GetMembers() {
-				members[m.Node] = m.ClientAddress
-			}
-		}
-		behind, waiting := []string{}, len(members) == 0
-		if waiting {
-			behind = slices.Clone(s.Endpoints)
-		}
-		for id, address := range members {
-			if has, alive := answered[id]; has < version {
-				behind, waiting = append(behind, address), waiting || alive
-			}
-		}
-		if !waiting || ctx.Err() != nil || time.Now().After(until) {
-			slices.Sort(behind)
-			return behind, !waiting
-		}
-		time.Sleep(retryPause)
-	}
 }
 
 func (s accessCommands) accessList() *cobra.Command {

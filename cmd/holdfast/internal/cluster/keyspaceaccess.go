@@ -130,8 +130,8 @@ func (a *KeyspaceAccess) Import(ctx context.Context, list *users.List) error {
 // change returns when the nodes enforce a change. If that restricts the keyspace to users, it says
 // who can still reach the keys.
 func (a *KeyspaceAccess) change(ctx context.Context, what string, req *kvpb.AccessRequest, restricts bool) error {
-	down, err := a.commands.enforce(ctx, what, req)
-	a.commands.warnOfUnconfirmed(down)
+	spread, err := a.commands.enforce(ctx, what, req)
+	a.commands.warnOfUnconfirmed(spread)
 	if err != nil || !restricts {
 		return err
 	}
