@@ -43,7 +43,7 @@ func (f *follower) ask(ctx context.Context, query *etcdpb.Query) (reply, error) 
 	if err != nil {
 		return r, statusOf(err)
 	}
-	if denied := f.from.Caller.Authorize(f.check); denied != nil {
+	if denied := f.from.Caller.AuthorizeConfirmed(ctx, f.check); denied != nil {
 		return r, statusOf(denied)
 	}
 	return r, failureError(r.Failure)
@@ -80,7 +80,7 @@ func (f *follower) next(ctx context.Context, interrupt <-chan struct{}) ([]*etcd
 				return nil, ctx.Err()
 			}
 		case !resp.Created:
-			if denied := f.from.Caller.Authorize(f.check); denied != nil { // GATE-1
+			if denied := f.from.Caller.AuthorizeConfirmed(ctx, f.check); denied != nil { // GATE-1
 				return nil, statusOf(denied)
 			}
 			return resp.Events, nil

@@ -94,8 +94,10 @@ func (c *call) readLocal(ctx context.Context, query *etcdpb.Query) (local *etcdp
 	if c.cfg.ReadLocal == nil {
 		return nil
 	}
+	stale := readCall(c.anyKey(auth.Data))
+	stale.Stale = true
 	// The node keeps its engine open while the service executes a call. An error leaves local nil.
-	_ = c.cfg.Service.Execute(ctx, c.from, readCall(c.anyKey(auth.Data)), func(ctx context.Context, _ *service.Execution) (err error) {
+	_ = c.cfg.Service.Execute(ctx, c.from, stale, func(ctx context.Context, _ *service.Execution) (err error) {
 		local, err = c.cfg.ReadLocal(ctx, c.name, query)
 		return err
 	})

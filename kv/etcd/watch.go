@@ -184,6 +184,8 @@ func (w *watcher) step(ctx context.Context) error {
 		case resp == nil:
 			w.fanOut = fanOut{} // An idle stream holds no events.
 			return nil
+		case len(resp.Events) > 0 && w.from.Caller.AwaitCurrency(ctx, auth.Confirmed) != nil:
+			return ctx.Err()
 		case len(resp.Events) > 0 && !w.from.Caller.May(w.mayWatch(req)): // GATE-1
 			w.feed.locked(func() { w.stream.Cancel(resp.WatchId, errDenied.Error()) })
 		default:

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -95,7 +96,10 @@ func operate[B, Q any, R proto.Message](ctx context.Context, c *Cluster, req Q, 
 		return errorResponse[R](kvpb.Code_UNAVAILABLE, "not supported: the members of this node's cluster are fixed")
 	}
 	if call := authenticatedCall(ctx); call != nil {
-		if err := call.Reconfirm(); err != nil {
+		switch err := call.Reconfirm(); {
+		case auth.IsTemporary(err):
+			return errorResponse[R](kvpb.Code_UNAVAILABLE, err.Error())
+		case err != nil:
 			return errorResponse[R](kvpb.Code_INVALID, err.Error())
 		}
 	}

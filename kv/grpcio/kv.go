@@ -158,6 +158,7 @@ func (k *KV) Do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, error) 
 
 // one executes a request with one operation.
 func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.OpResult, error) {
+	k.awaitCurrency(ctx, req)
 	resp := k.execute(ctx, req)
 	if err := statusOf(resp); err != nil {
 		return nil, nil, err
@@ -203,7 +204,7 @@ func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	resp := k.local(ctx, req)
 	// Requests for a cluster snapshot or a range are not forwarded, because the client must know
 	// which node keeps the state for further pages.
-	if redirects(resp) && req.Snapshot == 0 && req.Range == nil && !isForwarded(ctx) {
+	if redirects(resp) && req.Snapshot == 0 && req.Range == nil && mayForward(ctx) {
 		resp = k.route(ctx, req, resp)
 	}
 	return resp

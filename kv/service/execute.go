@@ -34,6 +34,9 @@ type Call struct {
 	Permissions func(*auth.Permit) error
 	// Coordinates is set for calls on leases and locks.
 	Coordinates bool
+	// Stale is set if the call only reads this node's replicas, however old they are. It then also
+	// works while the node is cut off, and cannot confirm its list of users.
+	Stale bool
 }
 
 // Execution is a call that has been authorized and admitted.
@@ -56,6 +59,11 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 		return from.Admission.Reject(call.Kind, ErrStopping)
 	}
 	defer s.running.Done()
+	currency := auth.Confirmed
+	if call.Stale {
+		currency = auth.Frozen
+	}
+	provisional := from.Caller.lacks(currency)
 	if denied := from.Caller.Authorize(call.Permissions); denied != nil {
 		return from.Admission.Reject(call.Kind, denied)
 	}
@@ -86,6 +94,9 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 		defer func() { budget.Add(-int64(call.Bytes) - x.values.Bytes()) }()
 		var err error
 		x.Client, err = own.open()
+		if err == nil && provisional {
+			err = x.authorizeAgain(ctx, currency, call.Permissions)
+		}
 		if err == nil {
 			err = run(ctx, x)
 		}
@@ -109,6 +120,20 @@ func (s *Service) Execute(ctx context.Context, from Origin, call Call, run func(
 		return replaced
 	case failure != nil:
 		return failure
+	}
+	return nil
+}
+
+// authorizeAgain repeats the check of a call once the node's list of users is current enough. The
+// call waits for that within its admission, as it would for a leader.
+func (x *Execution) authorizeAgain(ctx context.Context, currency auth.Currency, check func(*auth.Permit) error) error {
+	ctx, cancel := context.WithTimeout(ctx, x.from.Admission.Timeout)
+	defer cancel()
+	if err := x.from.Caller.AwaitCurrency(ctx, currency); err != nil {
+		return err
+	}
+	if denied := x.from.Caller.Authorize(check); denied != nil {
+		return denied
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (s *Service) Watch(ctx context.Context, from Origin, spec client.WatchSpec,
 		default:
 			return Classify(err, context.Cause(watching))
 		}
-		if denied := from.Caller.Authorize(mayRead); denied != nil {
+		if denied := from.Caller.AuthorizeConfirmed(watching, mayRead); denied != nil {
 			return denied
 		}
 		if err := send(changes); err != nil {

@@ -176,12 +176,24 @@ func (p *permissions) observe() (lagging []*Node) {
 	return lagging
 }
 
+// confirmedSince returns the lists under which a node may have written or delivered a change. Nodes
+// only confirm their lists at the newest feature level. The caller holds mu.
+func (p *permissions) confirmedSince(m access.Mark, node int) access.Possible {
+	if p.run.Plan.Upgrade != nil {
+		return p.line.Since(m, node)
+	}
+	return p.line.ConfirmedSince(m, node)
+}
+
 // judge checks the response to a call.
 func (p *permissions) judge(c *guardedCall, got admission) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	lists := p.line.Since(c.began, c.node)
 	mayAllow, mayDeny := lists.MayAllow(c.who, c.needs...), lists.MayDeny(c.who, slices.Concat(c.needs, c.mayNeed)...)
+	if slices.ContainsFunc(c.needs, func(n access.Need) bool { return n.Permission&access.Write != 0 && !n.Any }) {
+		mayAllow = p.confirmedSince(c.began, c.node).MayAllow(c.who, c.needs...)
+	}
 	lockedOut := c.connected != nil && p.line.Since(*c.connected, c.node).MayDeny(c.who, access.Need{})
 	c.denied = got == denied
 	switch {
@@ -210,7 +222,7 @@ func (p *permissions) received(c *guardedCall, key []byte) {
 	defer p.mu.Unlock()
 	need := access.Need{Permission: access.Read, Key: string(key)}
 	w := p.writes[need.Key]
-	if !p.line.Since(c.began, c.node).MayAllow(c.who, need) || c.isWatch && w != nil && !p.line.Since(w.began, c.node).MayAllow(c.who, need) {
+	if !p.line.Since(c.began, c.node).MayAllow(c.who, need) || c.isWatch && w != nil && !p.confirmedSince(w.began, c.node).MayAllow(c.who, need) {
 		p.violate("leak", "%v returned the key %q, which the client may not read", c, key)
 	}
 	p.run.Count("keys checked for read permission", 1)
@@ -244,7 +256,7 @@ func (p *permissions) finish(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, key := range slices.AppendSeq(keys, maps.Keys(pairs)) {
-		if w := p.writes[key]; w != nil && (w.denied || !p.line.Since(w.began, w.node).MayAllow(w.who, w.needs...)) {
+		if w := p.writes[key]; w != nil && (w.denied || !p.confirmedSince(w.began, w.node).MayAllow(w.who, w.needs...)) {
 			p.violate("visible", "%v was denied or had to be, but it has written the key %q", w, key)
 		}
 	}
