@@ -54,6 +54,7 @@ const (
 	Failure_NOT_EMPTY           Failure = 22
 	Failure_OTHER_LOAD          Failure = 23
 	Failure_QUOTA_EXCEEDED      Failure = 24
+	Failure_LEASE_DENIED        Failure = 25
 )
 
 // Enum value maps for Failure.
@@ -84,6 +85,7 @@ var (
 		22: "NOT_EMPTY",
 		23: "OTHER_LOAD",
 		24: "QUOTA_EXCEEDED",
+		25: "LEASE_DENIED",
 	}
 	Failure_value = map[string]int32{
 		"SUCCESS":             0,
@@ -111,6 +113,7 @@ var (
 		"NOT_EMPTY":           22,
 		"OTHER_LOAD":          23,
 		"QUOTA_EXCEEDED":      24,
+		"LEASE_DENIED":        25,
 	}
 )
 
@@ -198,10 +201,11 @@ func (x Load_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Load_Step.Descriptor instead.
 func (Load_Step) EnumDescriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1, 0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{2, 0}
 }
 
-// Command changes a keyspace. It has exactly one of its fields, or both settings.
+// Command changes a keyspace. Apart from lease_access, it has exactly one of its fields, or both
+// settings.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// renew has the IDs of the leases to renew. It must keep the number 1 (keyspace.IsRenewal).
@@ -217,8 +221,11 @@ type Command struct {
 	Drop bool `protobuf:"varint,8,opt,name=drop,proto3" json:"drop,omitempty"`
 	// quota and retention_ms change the settings, from feature level 9 on. 0 turns a setting off.
 	// They must keep their numbers (keyspace.ChangesSettings).
-	Quota         *int64 `protobuf:"varint,9,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
-	RetentionMs   *int64 `protobuf:"varint,10,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
+	Quota       *int64 `protobuf:"varint,9,opt,name=quota,proto3,oneof" json:"quota,omitempty"`
+	RetentionMs *int64 `protobuf:"varint,10,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
+	// lease_access accompanies renew, op and revoke if the client may not write all keys. It is only
+	// sent once the cluster has feature level 10.
+	LeaseAccess   *LeaseAccess `protobuf:"bytes,15,opt,name=lease_access,json=leaseAccess,proto3" json:"lease_access,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +330,58 @@ func (x *Command) GetRetentionMs() int64 {
 	return 0
 }
 
+func (x *Command) GetLeaseAccess() *LeaseAccess {
+	if x != nil {
+		return x.LeaseAccess
+	}
+	return nil
+}
+
+// LeaseAccess restricts a command to the leases whose keys all begin with one of the prefixes.
+type LeaseAccess struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefixes      [][]byte               `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaseAccess) Reset() {
+	*x = LeaseAccess{}
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaseAccess) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaseAccess) ProtoMessage() {}
+
+func (x *LeaseAccess) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaseAccess.ProtoReflect.Descriptor instead.
+func (*LeaseAccess) Descriptor() ([]byte, []int) {
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *LeaseAccess) GetPrefixes() [][]byte {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
 // Load is a step in filling a keyspace from a backup or from a dump of etcd. The keyspace serves no
 // clients from the first step to the last, unless the load is a replacement.
 type Load struct {
@@ -337,7 +396,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -349,7 +408,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[1]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -362,7 +421,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{1}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Load) GetId() uint64 {
@@ -406,7 +465,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -418,7 +477,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[2]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -431,7 +490,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{2}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Record) GetRevision() int64 {
@@ -497,7 +556,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +568,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[3]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +581,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{3}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Query) GetPage() *RangeRequest {
@@ -593,7 +652,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +664,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[4]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +677,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{4}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Position) GetRevision() int64 {
@@ -648,7 +707,7 @@ type ChangesRequest struct {
 
 func (x *ChangesRequest) Reset() {
 	*x = ChangesRequest{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -660,7 +719,7 @@ func (x *ChangesRequest) String() string {
 func (*ChangesRequest) ProtoMessage() {}
 
 func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[5]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -673,7 +732,7 @@ func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangesRequest.ProtoReflect.Descriptor instead.
 func (*ChangesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{5}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ChangesRequest) GetFrom() *Position {
@@ -731,7 +790,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +802,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[6]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +815,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{6}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Reply) GetFailure() Failure {
@@ -864,7 +923,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -876,7 +935,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[7]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -889,7 +948,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{7}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Summary) GetName() string {
@@ -993,7 +1052,7 @@ type Announcements struct {
 
 func (x *Announcements) Reset() {
 	*x = Announcements{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1064,7 @@ func (x *Announcements) String() string {
 func (*Announcements) ProtoMessage() {}
 
 func (x *Announcements) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[8]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1077,7 @@ func (x *Announcements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcements.ProtoReflect.Descriptor instead.
 func (*Announcements) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{8}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Announcements) GetAll() []*Announcements_Announcement {
@@ -1039,7 +1098,7 @@ type Announcements_Announcement struct {
 
 func (x *Announcements_Announcement) Reset() {
 	*x = Announcements_Announcement{}
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1051,7 +1110,7 @@ func (x *Announcements_Announcement) String() string {
 func (*Announcements_Announcement) ProtoMessage() {}
 
 func (x *Announcements_Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[9]
+	mi := &file_kv_etcdpb_keyspace_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1064,7 +1123,7 @@ func (x *Announcements_Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcements_Announcement.ProtoReflect.Descriptor instead.
 func (*Announcements_Announcement) Descriptor() ([]byte, []int) {
-	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{8, 0}
+	return file_kv_etcdpb_keyspace_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *Announcements_Announcement) GetMember() *Member {
@@ -1085,7 +1144,7 @@ var File_kv_etcdpb_keyspace_proto protoreflect.FileDescriptor
 
 const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\n" +
-	"\x18kv/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x13kv/etcdpb/api.proto\"\xc0\x03\n" +
+	"\x18kv/etcdpb/keyspace.proto\x12\rholdfast.etcd\x1a\x13kv/etcdpb/api.proto\"\xff\x03\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05renew\x18\x01 \x03(\x06R\x05renew\x12(\n" +
 	"\x02op\x18\x02 \x01(\v2\x18.holdfast.etcd.RequestOpR\x02op\x12:\n" +
@@ -1097,9 +1156,12 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x04drop\x18\b \x01(\bR\x04drop\x12\x19\n" +
 	"\x05quota\x18\t \x01(\x03H\x00R\x05quota\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\n" +
-	" \x01(\x03H\x01R\vretentionMs\x88\x01\x01B\b\n" +
+	" \x01(\x03H\x01R\vretentionMs\x88\x01\x01\x12=\n" +
+	"\flease_access\x18\x0f \x01(\v2\x1a.holdfast.etcd.LeaseAccessR\vleaseAccessB\b\n" +
 	"\x06_quotaB\x0f\n" +
-	"\r_retention_ms\"\xb6\x01\n" +
+	"\r_retention_ms\")\n" +
+	"\vLeaseAccess\x12\x1a\n" +
+	"\bprefixes\x18\x01 \x03(\fR\bprefixes\"\xb6\x01\n" +
 	"\x04Load\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12,\n" +
 	"\x04step\x18\x02 \x01(\x0e2\x18.holdfast.etcd.Load.StepR\x04step\x12/\n" +
@@ -1170,7 +1232,7 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x03all\x18\x01 \x03(\v2).holdfast.etcd.Announcements.AnnouncementR\x03all\x1aQ\n" +
 	"\fAnnouncement\x12-\n" +
 	"\x06member\x18\x01 \x01(\v2\x15.holdfast.etcd.MemberR\x06member\x12\x12\n" +
-	"\x04time\x18\x02 \x01(\x03R\x04time*\xd9\x03\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time*\xeb\x03\n" +
 	"\aFailure\x12\v\n" +
 	"\aSUCCESS\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\r\n" +
@@ -1199,7 +1261,8 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\tNOT_EMPTY\x10\x16\x12\x0e\n" +
 	"\n" +
 	"OTHER_LOAD\x10\x17\x12\x12\n" +
-	"\x0eQUOTA_EXCEEDED\x10\x18B*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
+	"\x0eQUOTA_EXCEEDED\x10\x18\x12\x10\n" +
+	"\fLEASE_DENIED\x10\x19B*Z(github.com/holdfastdb/holdfast/kv/etcdpbb\x06proto3"
 
 var (
 	file_kv_etcdpb_keyspace_proto_rawDescOnce sync.Once
@@ -1215,65 +1278,67 @@ func file_kv_etcdpb_keyspace_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_etcdpb_keyspace_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-	file_kv_etcdpb_keyspace_proto_msgTypes  = make([]protoimpl.MessageInfo, 10)
+	file_kv_etcdpb_keyspace_proto_msgTypes  = make([]protoimpl.MessageInfo, 11)
 	file_kv_etcdpb_keyspace_proto_goTypes   = []any{
 		Failure(0),                         // 0: holdfast.etcd.Failure
 		Load_Step(0),                       // 1: holdfast.etcd.Load.Step
 		(*Command)(nil),                    // 2: holdfast.etcd.Command
-		(*Load)(nil),                       // 3: holdfast.etcd.Load
-		(*Record)(nil),                     // 4: holdfast.etcd.Record
-		(*Query)(nil),                      // 5: holdfast.etcd.Query
-		(*Position)(nil),                   // 6: holdfast.etcd.Position
-		(*ChangesRequest)(nil),             // 7: holdfast.etcd.ChangesRequest
-		(*Reply)(nil),                      // 8: holdfast.etcd.Reply
-		(*Summary)(nil),                    // 9: holdfast.etcd.Summary
-		(*Announcements)(nil),              // 10: holdfast.etcd.Announcements
-		(*Announcements_Announcement)(nil), // 11: holdfast.etcd.Announcements.Announcement
-		(*RequestOp)(nil),                  // 12: holdfast.etcd.RequestOp
-		(*CompactionRequest)(nil),          // 13: holdfast.etcd.CompactionRequest
-		(*LeaseGrantRequest)(nil),          // 14: holdfast.etcd.LeaseGrantRequest
-		(*LeaseRequest)(nil),               // 15: holdfast.etcd.LeaseRequest
-		(*Member)(nil),                     // 16: holdfast.etcd.Member
-		(*KeyValue)(nil),                   // 17: holdfast.etcd.KeyValue
-		(*RangeRequest)(nil),               // 18: holdfast.etcd.RangeRequest
-		(*TxnRequest)(nil),                 // 19: holdfast.etcd.TxnRequest
-		(*ResponseOp)(nil),                 // 20: holdfast.etcd.ResponseOp
-		(*Event)(nil),                      // 21: holdfast.etcd.Event
-		(*LeaseResponse)(nil),              // 22: holdfast.etcd.LeaseResponse
+		(*LeaseAccess)(nil),                // 3: holdfast.etcd.LeaseAccess
+		(*Load)(nil),                       // 4: holdfast.etcd.Load
+		(*Record)(nil),                     // 5: holdfast.etcd.Record
+		(*Query)(nil),                      // 6: holdfast.etcd.Query
+		(*Position)(nil),                   // 7: holdfast.etcd.Position
+		(*ChangesRequest)(nil),             // 8: holdfast.etcd.ChangesRequest
+		(*Reply)(nil),                      // 9: holdfast.etcd.Reply
+		(*Summary)(nil),                    // 10: holdfast.etcd.Summary
+		(*Announcements)(nil),              // 11: holdfast.etcd.Announcements
+		(*Announcements_Announcement)(nil), // 12: holdfast.etcd.Announcements.Announcement
+		(*RequestOp)(nil),                  // 13: holdfast.etcd.RequestOp
+		(*CompactionRequest)(nil),          // 14: holdfast.etcd.CompactionRequest
+		(*LeaseGrantRequest)(nil),          // 15: holdfast.etcd.LeaseGrantRequest
+		(*LeaseRequest)(nil),               // 16: holdfast.etcd.LeaseRequest
+		(*Member)(nil),                     // 17: holdfast.etcd.Member
+		(*KeyValue)(nil),                   // 18: holdfast.etcd.KeyValue
+		(*RangeRequest)(nil),               // 19: holdfast.etcd.RangeRequest
+		(*TxnRequest)(nil),                 // 20: holdfast.etcd.TxnRequest
+		(*ResponseOp)(nil),                 // 21: holdfast.etcd.ResponseOp
+		(*Event)(nil),                      // 22: holdfast.etcd.Event
+		(*LeaseResponse)(nil),              // 23: holdfast.etcd.LeaseResponse
 	}
 )
 
 var file_kv_etcdpb_keyspace_proto_depIdxs = []int32{
-	12, // 0: holdfast.etcd.Command.op:type_name -> holdfast.etcd.RequestOp
-	13, // 1: holdfast.etcd.Command.compact:type_name -> holdfast.etcd.CompactionRequest
-	14, // 2: holdfast.etcd.Command.grant:type_name -> holdfast.etcd.LeaseGrantRequest
-	15, // 3: holdfast.etcd.Command.revoke:type_name -> holdfast.etcd.LeaseRequest
-	16, // 4: holdfast.etcd.Command.announce:type_name -> holdfast.etcd.Member
-	3,  // 5: holdfast.etcd.Command.load:type_name -> holdfast.etcd.Load
-	1,  // 6: holdfast.etcd.Load.step:type_name -> holdfast.etcd.Load.Step
-	4,  // 7: holdfast.etcd.Load.records:type_name -> holdfast.etcd.Record
-	14, // 8: holdfast.etcd.Record.lease:type_name -> holdfast.etcd.LeaseGrantRequest
-	17, // 9: holdfast.etcd.Record.kv:type_name -> holdfast.etcd.KeyValue
-	17, // 10: holdfast.etcd.Record.deleted:type_name -> holdfast.etcd.KeyValue
-	18, // 11: holdfast.etcd.Query.page:type_name -> holdfast.etcd.RangeRequest
-	19, // 12: holdfast.etcd.Query.txn:type_name -> holdfast.etcd.TxnRequest
-	7,  // 13: holdfast.etcd.Query.changes:type_name -> holdfast.etcd.ChangesRequest
-	15, // 14: holdfast.etcd.Query.lease:type_name -> holdfast.etcd.LeaseRequest
-	6,  // 15: holdfast.etcd.ChangesRequest.from:type_name -> holdfast.etcd.Position
-	0,  // 16: holdfast.etcd.Reply.failure:type_name -> holdfast.etcd.Failure
-	20, // 17: holdfast.etcd.Reply.op:type_name -> holdfast.etcd.ResponseOp
-	21, // 18: holdfast.etcd.Reply.events:type_name -> holdfast.etcd.Event
-	6,  // 19: holdfast.etcd.Reply.next:type_name -> holdfast.etcd.Position
-	22, // 20: holdfast.etcd.Reply.leases:type_name -> holdfast.etcd.LeaseResponse
-	16, // 21: holdfast.etcd.Reply.members:type_name -> holdfast.etcd.Member
-	9,  // 22: holdfast.etcd.Reply.summaries:type_name -> holdfast.etcd.Summary
-	11, // 23: holdfast.etcd.Announcements.all:type_name -> holdfast.etcd.Announcements.Announcement
-	16, // 24: holdfast.etcd.Announcements.Announcement.member:type_name -> holdfast.etcd.Member
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	13, // 0: holdfast.etcd.Command.op:type_name -> holdfast.etcd.RequestOp
+	14, // 1: holdfast.etcd.Command.compact:type_name -> holdfast.etcd.CompactionRequest
+	15, // 2: holdfast.etcd.Command.grant:type_name -> holdfast.etcd.LeaseGrantRequest
+	16, // 3: holdfast.etcd.Command.revoke:type_name -> holdfast.etcd.LeaseRequest
+	17, // 4: holdfast.etcd.Command.announce:type_name -> holdfast.etcd.Member
+	4,  // 5: holdfast.etcd.Command.load:type_name -> holdfast.etcd.Load
+	3,  // 6: holdfast.etcd.Command.lease_access:type_name -> holdfast.etcd.LeaseAccess
+	1,  // 7: holdfast.etcd.Load.step:type_name -> holdfast.etcd.Load.Step
+	5,  // 8: holdfast.etcd.Load.records:type_name -> holdfast.etcd.Record
+	15, // 9: holdfast.etcd.Record.lease:type_name -> holdfast.etcd.LeaseGrantRequest
+	18, // 10: holdfast.etcd.Record.kv:type_name -> holdfast.etcd.KeyValue
+	18, // 11: holdfast.etcd.Record.deleted:type_name -> holdfast.etcd.KeyValue
+	19, // 12: holdfast.etcd.Query.page:type_name -> holdfast.etcd.RangeRequest
+	20, // 13: holdfast.etcd.Query.txn:type_name -> holdfast.etcd.TxnRequest
+	8,  // 14: holdfast.etcd.Query.changes:type_name -> holdfast.etcd.ChangesRequest
+	16, // 15: holdfast.etcd.Query.lease:type_name -> holdfast.etcd.LeaseRequest
+	7,  // 16: holdfast.etcd.ChangesRequest.from:type_name -> holdfast.etcd.Position
+	0,  // 17: holdfast.etcd.Reply.failure:type_name -> holdfast.etcd.Failure
+	21, // 18: holdfast.etcd.Reply.op:type_name -> holdfast.etcd.ResponseOp
+	22, // 19: holdfast.etcd.Reply.events:type_name -> holdfast.etcd.Event
+	7,  // 20: holdfast.etcd.Reply.next:type_name -> holdfast.etcd.Position
+	23, // 21: holdfast.etcd.Reply.leases:type_name -> holdfast.etcd.LeaseResponse
+	17, // 22: holdfast.etcd.Reply.members:type_name -> holdfast.etcd.Member
+	10, // 23: holdfast.etcd.Reply.summaries:type_name -> holdfast.etcd.Summary
+	12, // 24: holdfast.etcd.Announcements.all:type_name -> holdfast.etcd.Announcements.Announcement
+	17, // 25: holdfast.etcd.Announcements.Announcement.member:type_name -> holdfast.etcd.Member
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_kv_etcdpb_keyspace_proto_init() }
@@ -1283,14 +1348,14 @@ func file_kv_etcdpb_keyspace_proto_init() {
 	}
 	file_kv_etcdpb_api_proto_init()
 	file_kv_etcdpb_keyspace_proto_msgTypes[0].OneofWrappers = []any{}
-	file_kv_etcdpb_keyspace_proto_msgTypes[2].OneofWrappers = []any{}
+	file_kv_etcdpb_keyspace_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_etcdpb_keyspace_proto_rawDesc), len(file_kv_etcdpb_keyspace_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

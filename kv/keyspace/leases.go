@@ -67,16 +67,23 @@ func (k *space) addLease(req *etcdpb.LeaseGrantRequest, from int64) error {
 	return nil
 }
 
-// renew restarts the TTLs of leases. It reports a TTL of 0 for a lease that does not exist.
-func (k *space) renew(ids []uint64, now Now, reply *etcdpb.Reply) error {
+// renew restarts the TTLs of leases. It reports a TTL of 0 for a lease that does not exist, and
+// DeniedTTL for one that access does not allow.
+func (k *space) renew(ids []uint64, access *etcdpb.LeaseAccess, now Now, reply *etcdpb.Reply) error {
 	if len(ids) > MaxRenewals {
 		return failure(etcdpb.Failure_MALFORMED)
 	}
 	for _, id := range ids {
 		l, err := k.lease(int64(id))
 		if err == nil {
+			err = k.checkLease(int64(id), access)
+		}
+		switch {
+		case err == nil:
 			k.startTTL(int64(id), &l, k.timeOfRenewal(now))
-		} else if !errors.Is(err, errNoLease) {
+		case errors.Is(err, errLeaseDenied):
+			l.ttl = DeniedTTL
+		case !errors.Is(err, errNoLease):
 			return err
 		}
 		reply.Leases = append(reply.Leases, &etcdpb.LeaseResponse{ID: int64(id), TTL: l.ttl})
@@ -120,15 +127,20 @@ func (k *space) detach(id int64, key []byte) error {
 	return nil
 }
 
+// attachedRange returns the bounds of the records that attach keys to a lease.
+func attachedRange(id int64) (prefix, end string) {
+	if id == -1 { // it sorts last
+		return attachedKey(id, nil), kindDeadline
+	}
+	return attachedKey(id, nil), attachedKey(id+1, nil)
+}
+
 // keysOf returns the keys of a lease, in order.
 func (k *space) keysOf(id int64, l *lease) (keys [][]byte, err error) {
 	if l.keys == 0 {
 		return nil, nil
 	}
-	prefix, end := attachedKey(id, nil), kindDeadline
-	if id != -1 { // it sorts last
-		end = attachedKey(id+1, nil)
-	}
+	prefix, end := attachedRange(id)
 	err = k.scan(prefix, end, func(record string, _ []byte) (bool, error) {
 		keys = append(keys, []byte(record[len(prefix):]))
 		return true, nil

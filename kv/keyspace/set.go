@@ -253,6 +253,9 @@ func (s *Set) atomically(k *space, w Writer, do func() error) error {
 }
 
 func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply) (err error) {
+	if err := k.checkLeaseAccess(c); err != nil {
+		return err
+	}
 	switch {
 	case c.Announce != nil:
 		return k.announce(c.Announce, now)
@@ -276,7 +279,7 @@ func (k *space) apply(c *etcdpb.Command, now Now, w Writer, reply *etcdpb.Reply)
 	case c.Revoke != nil:
 		return k.revoke(c.Revoke.ID)
 	case len(c.Renew) > 0:
-		return k.renew(c.Renew, now, reply)
+		return k.renew(c.Renew, c.LeaseAccess, now, reply)
 	}
 	return failure(etcdpb.Failure_MALFORMED)
 }
