@@ -59,6 +59,16 @@ func (p *Permit) CheckAnyKey(prefix []byte, of Permissions) error {
 	return p.checkGrants("any key that begins with ", prefix, of)
 }
 
+// WritableBelow returns the prefixes below a root that the principal may write, without that root.
+func (p *Permit) WritableBelow(root []byte) (prefixes [][]byte) {
+	for _, g := range p.grants {
+		if rest, below := strings.CutPrefix(g.Prefix, string(root)); below && g.Permissions&users.Write != 0 {
+			prefixes = append(prefixes, []byte(rest))
+		}
+	}
+	return prefixes
+}
+
 // CheckWatch checks that the principal may watch the keys or, if there are none, the prefix.
 func (p *Permit) CheckWatch(keys [][]byte, prefix []byte) error {
 	if len(keys) == 0 {

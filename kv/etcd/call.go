@@ -119,14 +119,15 @@ type request struct {
 // write executes a command, whose reply goes to the client.
 func (c *call) write(ctx context.Context, command *etcdpb.Command, check permissions) (reply, error) {
 	command.DropUnknown()
-	req := request{message: command, send: exchange, forwarded: true}
+	req := request{message: command, forwarded: true}
 	req.Kind = kvpb.RequestKind_KEYSPACE_WRITE
 	req.Permissions = check
-	if len(command.Renew) > 0 {
-		req.Coordinates = true
-		req.send = func(ctx context.Context, own *client.Client, _ client.Op) (reply, error) {
-			return c.renewTogether(ctx, own, command.Renew)
+	req.Coordinates = len(command.Renew) > 0
+	req.send = func(ctx context.Context, own *client.Client, op client.Op) (reply, error) {
+		if len(command.Renew) > 0 {
+			return c.renewTogether(ctx, own, command.Renew, command.LeaseAccess)
 		}
+		return sendCommand(ctx, own, op, command)
 	}
 	r, err := c.execute(ctx, req)
 	if errors.Is(err, errNoLeader) || errors.Is(err, errTimeout) {

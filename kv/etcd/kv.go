@@ -11,9 +11,6 @@ import (
 // apply executes a put, a deletion or a transaction.
 func (c *call) apply(ctx context.Context, op *etcdpb.RequestOp) (*etcdpb.ResponseOp, *etcdpb.ResponseHeader, error) {
 	err := failureError(keyspace.Check(op, c.cfg.Requests.TxnOps))
-	if err == nil {
-		err = c.checkLeases(ctx, auth.Write, leasesOf(nil, op)...)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -22,7 +19,7 @@ func (c *call) apply(ctx context.Context, op *etcdpb.RequestOp) (*etcdpb.Respons
 	if txn := op.RequestTxn; txn != nil && keyspace.ReadOnly(txn) {
 		r, err = c.readNearby(ctx, &etcdpb.Query{Txn: txn}, check)
 	} else {
-		r, err = c.write(ctx, &etcdpb.Command{Op: op}, check)
+		r, err = c.writeWithLeases(ctx, &etcdpb.Command{Op: op}, check)
 	}
 	return r.GetOp(), c.header(r.GetRevision()), err
 }

@@ -24,11 +24,13 @@ func (s *Server) newLeaseID() int64 {
 	return max(1, s.lastLease.Add(1+rand.Int64N(maxStep))&math.MaxInt64)
 }
 
+// grant only requires some permission. A client that observes an election may be unable to write,
+// but its library opens a session all the same.
 func (c *call) grant(ctx context.Context, req *etcdpb.LeaseGrantRequest) (*etcdpb.LeaseResponse, error) {
 	if req.ID == 0 {
 		req.ID = c.newLeaseID()
 	}
-	r, err := c.write(ctx, &etcdpb.Command{Grant: req}, c.anyKey(auth.Write))
+	r, err := c.write(ctx, &etcdpb.Command{Grant: req}, c.anyKey(auth.Data))
 	if err != nil {
 		return nil, err
 	}
@@ -36,10 +38,7 @@ func (c *call) grant(ctx context.Context, req *etcdpb.LeaseGrantRequest) (*etcdp
 }
 
 func (c *call) revoke(ctx context.Context, req *etcdpb.LeaseRequest) (*etcdpb.HeaderResponse, error) {
-	if err := c.checkLeases(ctx, auth.Write, req.ID); err != nil {
-		return nil, err
-	}
-	r, err := c.write(ctx, &etcdpb.Command{Revoke: req}, c.anyKey(auth.Write))
+	r, err := c.writeWithLeases(ctx, &etcdpb.Command{Revoke: req}, c.anyKey(auth.Data))
 	return &etcdpb.HeaderResponse{Header: c.header(r.GetRevision())}, err
 }
 
@@ -101,12 +100,9 @@ func (c *call) keepAlive(ctx context.Context, s messages) error {
 }
 
 func (c *call) renew(ctx context.Context, ids []int64) (reply, error) {
-	if err := c.checkLeases(ctx, auth.Write, ids...); err != nil {
-		return reply{}, err
-	}
 	command := &etcdpb.Command{}
 	for _, id := range ids {
 		command.Renew = append(command.Renew, uint64(id))
 	}
-	return c.write(ctx, command, c.anyKey(auth.Write))
+	return c.writeWithLeases(ctx, command, c.anyKey(auth.Data))
 }

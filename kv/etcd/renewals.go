@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -23,15 +24,18 @@ const (
 var errRenewalPending = service.Errorf(service.Unknown, "the call has ended before its renewal")
 
 // renewals lets the streams of a keyspace share the commands that renew their leases. The renewals
-// that arrive while one command is in flight form the next.
+// that arrive while one command is in flight form the next. Only clients that may write the same
+// prefixes share a command.
 type renewals struct {
 	mu sync.Mutex
-	// newest is the last batch that was created, or nil.
-	newest *renewalBatch
+	// newest has the last batch of each group of clients, until it is done.
+	newest map[string]*renewalBatch
 }
 
 // renewalBatch is one command.
 type renewalBatch struct {
+	group  string
+	access *etcdpb.LeaseAccess
 	// renewals.mu guards ids and sent.
 	ids  []uint64
 	sent bool
@@ -43,8 +47,8 @@ type renewalBatch struct {
 
 // renewTogether renews leases with a command that others may share. The reply only has these
 // leases.
-func (sp *space) renewTogether(ctx context.Context, own *client.Client, ids []uint64) (reply, error) {
-	b, first := sp.joinRenewals(own, ids)
+func (sp *space) renewTogether(ctx context.Context, own *client.Client, ids []uint64, access *etcdpb.LeaseAccess) (reply, error) {
+	b, first := sp.joinRenewals(own, ids, access)
 	select {
 	case <-b.done:
 	case <-ctx.Done():
@@ -59,15 +63,22 @@ func (sp *space) renewTogether(ctx context.Context, own *client.Client, ids []ui
 
 // joinRenewals adds leases to a batch that has not been sent, and returns the position of the
 // first.
-func (sp *space) joinRenewals(own *client.Client, ids []uint64) (b *renewalBatch, first int) {
+func (sp *space) joinRenewals(own *client.Client, ids []uint64, access *etcdpb.LeaseAccess) (b *renewalBatch, first int) {
+	group := ""
+	if access != nil {
+		group = fmt.Sprintf("%q", access.Prefixes)
+	}
 	r := &sp.renewals
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b = r.newest
+	if r.newest == nil {
+		r.newest = map[string]*renewalBatch{}
+	}
+	b = r.newest[group]
 	if b == nil || b.sent || len(b.ids)+len(ids) > sp.cfg.Limits.Renewals {
-		b = &renewalBatch{done: make(chan struct{})}
-		go sp.sendRenewals(own, b, r.newest)
-		r.newest = b
+		b = &renewalBatch{group: group, access: access, done: make(chan struct{})}
+		go sp.sendRenewals(own, b, r.newest[group])
+		r.newest[group] = b
 	}
 	first = len(b.ids)
 	b.ids = append(b.ids, ids...)
@@ -78,7 +89,7 @@ func (sp *space) joinRenewals(own *client.Client, ids []uint64) (b *renewalBatch
 // call, and ends at the latest when the service closes its client.
 func (sp *space) sendRenewals(own *client.Client, b, previous *renewalBatch) {
 	stack.Grow()
-	defer close(b.done)
+	defer sp.renewals.finish(b)
 	ctx, cancel := context.WithTimeout(sp.closed, sharedRenewalTimeout)
 	defer cancel()
 	if previous != nil {
@@ -90,10 +101,20 @@ func (sp *space) sendRenewals(own *client.Client, b, previous *renewalBatch) {
 	sp.renewals.mu.Lock()
 	b.sent = true
 	sp.renewals.mu.Unlock()
-	op, err := operation(sp.name, &etcdpb.Command{Renew: b.ids})
+	op, err := operation(sp.name, &etcdpb.Command{Renew: b.ids, LeaseAccess: b.access})
 	if err != nil {
 		b.err = err
 		return
 	}
 	b.reply, b.err = exchange(ctx, own, op)
+}
+
+// finish passes the result of a batch to its calls.
+func (r *renewals) finish(b *renewalBatch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.newest[b.group] == b {
+		delete(r.newest, b.group)
+	}
+	close(b.done)
 }

@@ -99,6 +99,8 @@ type Config struct {
 	// IsMember reports whether another node still belongs to the cluster. If it is nil, the server
 	// presents itself as the only member.
 	IsMember func(node uint64) bool
+	// Level returns a feature level that the cluster has reached. If it is nil, that is the newest.
+	Level func() uint64
 	// AskNode passes a read to this node, without the detour through its own client. If it is nil, the
 	// client executes all reads.
 	AskNode func(ctx context.Context, req *kvpb.Request) *kvpb.Response

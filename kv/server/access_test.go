@@ -34,11 +34,15 @@ type guarded struct {
 	operators map[env.NodeID]kvpb.ClusterClient
 }
 
-func newGuarded(t *testing.T, nodes int) *guarded {
+func newGuarded(t *testing.T, nodes int) *guarded { return newGuardedWith(t, nodes, func(*Config) {}) }
+
+// newGuardedWith is newGuarded with a change to the configuration of each node.
+func newGuardedWith(t *testing.T, nodes int, change func(*Config)) *guarded {
 	g := &guarded{cluster: newCluster(t, nodes), keys: newKeyring(t), log: &output.Buffer{}, operators: map[env.NodeID]kvpb.ClusterClient{}}
 	g.tune = func(cfg *Config) {
 		cfg.TLSDir, cfg.Logger = g.keys.of(secure.Node, fmt.Sprint(cfg.Node)), slog.New(slog.NewTextHandler(g.log, nil))
 		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout = 4, "127.0.0.1:0", hang, hang
+		change(cfg)
 	}
 	for _, id := range sortedIDs(g.members) {
 		g.start(id, true)

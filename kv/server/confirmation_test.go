@@ -59,19 +59,13 @@ func (h censoredHost) Send(to env.NodeID, channel env.Channel, payload []byte) {
 }
 
 func newCensored(t *testing.T) *censored {
-	c := &censored{guarded: newGuarded(t, 3)}
-	tune := c.tune
-	c.tune = func(cfg *Config) {
-		tune(cfg)
+	c := &censored{}
+	c.guarded = newGuardedWith(t, 3, func(cfg *Config) {
 		withKeyspaces(cfg)
 		cfg.RedisTimeout = time.Second
 		cfg.Tuning.Node = func(n *node.Config, deps *node.Deps) { deps.Host = censoredHost{deps.Host, n.ID, c} }
-	}
-	for _, id := range sortedIDs(c.members) {
-		c.stop(id)
-		c.start(id, false)
-		c.awaitReady(id)
-	}
+	})
+	c.awaitReady(1, 2, 3)
 	c.grant("app", "rw", "etcd/a/a/")
 	return c
 }

@@ -99,7 +99,7 @@ func (s *Server) serveEtcd(metrics *service.Metrics) {
 		NoSpace: s.keyspaceLacksSpace, Scratch: s.scratch(), Limits: s.cfg.etcdLimits(),
 		LogSyncs: s.host.lanes[env.LaneWAL].seconds.(prometheus.Metric),
 		Applies:  s.host.lanes[env.LaneApply].seconds.(prometheus.Metric),
-		Secure:   s.secure, Guard: s.etcdGuard, Diversion: s.diversion, Metrics: metrics, Logger: s.log,
+		Secure:   s.secure, Guard: s.etcdGuard, Level: s.followLevel(), Diversion: s.diversion, Metrics: metrics, Logger: s.log,
 	})
 	s.registry.MustRegister(clientMemory("etcd", s.etcd.HeldBytes), s.etcd.Collector())
 	for _, k := range s.keyspaces {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcd"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -122,6 +124,24 @@ func (s *Server) newGate() *grpcio.Gate {
 func (s *Server) setConfirmed(c control.Confirmation) {
 	now := time.Now()
 	s.guard.SetConfirmed(now.Add(c.Until.Sub(s.host.Now())), c.Frozen)
+}
+
+// followLevel returns a function that tells any goroutine the feature level in the node's table.
+// Only the permission checks need it, so an insecure node does not keep it up to date. It must
+// be called before the loop runs.
+func (s *Server) followLevel() func() uint64 {
+	var level atomic.Uint64
+	var poll func()
+	poll = func() {
+		if table := s.node.Table(); table != nil {
+			level.Store(table.Cluster.Level)
+		}
+		if s.guard != nil && level.Load() < feature.MaxLevel {
+			time.AfterFunc(control.IsolationPoll, func() { s.loop.Post(poll) })
+		}
+	}
+	poll()
+	return level.Load
 }
 
 // newDeniedCounter registers the metric of denied calls, and returns the function that counts one.

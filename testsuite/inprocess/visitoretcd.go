@@ -243,7 +243,7 @@ var etcdPlainCalls = []etcdPlainCall{
 	{etcdtest.Compact, &etcdpb.CompactionRequest{Revision: 1}, []access.Need{mayWrite(guardedKeys)}},
 	{etcdtest.Leases, &etcdpb.Empty{}, []access.Need{mayRead(guardedKeys)}},
 	{etcdtest.Snapshot, &etcdpb.Empty{}, []access.Need{mayRead(guardedKeys)}},
-	{etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, mayUseKeyspace(access.Write)},
+	{etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, mayUseKeyspace(access.ReadWrite)},
 	{etcdtest.Txn, &etcdpb.TxnRequest{}, mayUseKeyspace(access.ReadWrite)},
 	{etcdtest.Status, &etcdpb.Empty{}, mayUseKeyspace(access.ReadWrite)},
 	{etcdtest.Alarm, &etcdpb.Empty{}, mayUseKeyspace(access.ReadWrite)},
