@@ -159,11 +159,16 @@ func (c *Call) ticket(session uint64) uint64 {
 
 // NeedsAmending reports whether the responses to a request must pass through Call.Amend.
 func NeedsAmending(req *kvpb.Request) bool {
-	return req.Kind == kvpb.RequestKind_OPEN_SESSION || req.Kind == kvpb.RequestKind_WATCH
+	return req.Kind == kvpb.RequestKind_OPEN_SESSION || req.Kind == kvpb.RequestKind_WATCH || ScansKeyspaces(req)
+}
+
+// ScansKeyspaces reports whether a request reads the records of keyspaces from a cluster snapshot.
+func ScansKeyspaces(req *kvpb.Request) bool {
+	return req.Kind == kvpb.RequestKind_SNAPSHOT_SCAN && req.ScanKeyspaces
 }
 
 // Amend adds the ticket to the response that opens a session, and withholds the changes of a watch
-// whose client may no longer read them.
+// and the records of keyspaces if the client may not read them.
 func (c *Call) Amend(req *kvpb.Request, resp *kvpb.Response) *kvpb.Response {
 	if resp.Code != kvpb.Code_OK {
 		return resp
@@ -173,6 +178,12 @@ func (c *Call) Amend(req *kvpb.Request, resp *kvpb.Response) *kvpb.Response {
 		return resp
 	}
 	_ = c.Refresh() // after an error every check fails
+	if ScansKeyspaces(req) {
+		if err := c.checkRecords(resp.Pairs); err != nil {
+			return DeniedResponse(resp.Id, c.deny(err))
+		}
+		return resp
+	}
 	if len(resp.Changes) > 0 && c.currency < Confirmed {
 		return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_UNAVAILABLE, Watching: resp.Watching, Message: ErrUnconfirmed.Error()}
 	}

@@ -31,4 +31,6 @@
 //	ACCESS-9  A node changes nothing for a client, and reveals no key to it, unless it has recently
 //	          confirmed its list of users. A node whose replicas are as old as its list may still
 //	          serve stale reads.
+//	ACCESS-10 A cluster snapshot gives a user the records of a keyspace only if the node would serve
+//	          all its keys to that user at its port. Otherwise the page is rejected, not filtered.
 package auth

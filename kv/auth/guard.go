@@ -3,6 +3,7 @@ package auth
 import (
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,8 +22,10 @@ type Guard struct {
 	// confirmation is nil until SetConfirmed is called.
 	confirmation atomic.Pointer[confirmation]
 	passwords    passwords
-	sessions     rateLimit[sessionKey]
-	audit        auditLog
+	// realms has the *Realm of each keyspace that the node serves.
+	realms   sync.Map
+	sessions rateLimit[sessionKey]
+	audit    auditLog
 }
 
 // userIndex is a list of users, with an index by the hashes of their tokens.

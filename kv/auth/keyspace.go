@@ -33,6 +33,7 @@ func (g *Guard) Realm(keyspace string, ownCA bool) *Realm {
 	if !ownCA {
 		r.roles = append(r.roles, users.RoleUser)
 	}
+	g.realms.Store(keyspace, r)
 	return r
 }
 

@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/flow"
@@ -144,12 +146,16 @@ func (k *KV) CompareAndSet(ctx context.Context, in *kvpb.CompareAndSetRequest) (
 }
 
 // Do implements the KV service. Unlike the other calls it reports every outcome in the response,
-// except for GRPC-17.
+// except for GRPC-17 and ACCESS-10.
 func (k *KV) Do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, error) {
 	if k.olderBackups.refuses(req) {
 		return nil, errOlderBackup
 	}
 	resp := k.execute(ctx, req)
+	if resp.Denied && auth.ScansKeyspaces(req) {
+		// After any other failure of a page, released programs take the backup again.
+		return nil, status.Error(codes.PermissionDenied, resp.Message)
+	}
 	if req.Snapshot != 0 {
 		k.olderBackups.review(ctx, req, resp)
 	}

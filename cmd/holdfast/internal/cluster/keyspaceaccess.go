@@ -137,8 +137,7 @@ func (a *KeyspaceAccess) change(ctx context.Context, what string, req *kvpb.Acce
 	}
 	talk := a.commands.streams.Talk
 	if !a.List.Restricted {
-		talk("note: the users of the cluster now need a grant at the port of keyspace %s; "+
-			"until the first `holdfast access user` without --keyspace, they can still read it by making a backup", a.name)
+		talk("note: the users of the cluster now need a grant to use keyspace %s, or to include it in a backup", a.name)
 	}
 	keys := users.KeysOf(a.name)
 	overlaps := func(g users.Grant) bool {
