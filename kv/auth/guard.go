@@ -42,6 +42,7 @@ func NewGuard(isMember func(node uint64) bool, log *slog.Logger, count func(Reas
 	g := &Guard{isMember: isMember}
 	g.changed.Store(new(make(chan struct{})))
 	g.passwords.slots = make(chan struct{}, maxConcurrentHashes)
+	g.passwords.queue = newLoginQueue()
 	g.audit.log, g.audit.count = log.With("audit", true), count
 	return g
 }

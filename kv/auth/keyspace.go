@@ -24,11 +24,13 @@ type Realm struct {
 	// ownCA is set if the port does not use the certificates of the cluster.
 	ownCA   bool
 	allKeys users.Grants
+	logins  loginQueue
 }
 
 // Realm returns the realm of a keyspace. With a CA of its own, it knows nobody of the cluster.
 func (g *Guard) Realm(keyspace string, ownCA bool) *Realm {
 	r := &Realm{guard: g, keyspace: keyspace, role: users.RoleIn(keyspace), ownCA: ownCA, allKeys: grantsIn(keyspace, users.Everything())}
+	r.logins = newLoginQueue()
 	r.roles = []string{r.role}
 	if !ownCA {
 		r.roles = append(r.roles, users.RoleUser)
@@ -169,7 +171,7 @@ func (r *Realm) checkPassword(ctx context.Context, name string, password []byte)
 		if u == nil || u.Password == "" {
 			continue
 		}
-		if err = r.guard.passwords.check(ctx, []byte(u.Password), password); err == nil {
+		if err = r.guard.passwords.check(ctx, r.logins, []byte(u.Password), password); err == nil {
 			return r.loginToken(index.list, u), nil
 		}
 		if !errors.Is(err, ErrSecret) {
@@ -177,7 +179,7 @@ func (r *Realm) checkPassword(ctx context.Context, name string, password []byte)
 		}
 	}
 	if err == nil { // An unknown name must not be rejected much faster than a wrong password.
-		err = r.guard.passwords.check(ctx, make([]byte, users.PasswordBytes), password)
+		err = r.guard.passwords.check(ctx, r.logins, make([]byte, users.PasswordBytes), password)
 	}
 	return "", err
 }

@@ -27,16 +27,35 @@ const (
 type passwords struct {
 	// slots has an element for each hash that is being computed.
 	slots chan struct{}
+	// queue admits the logins at all ports but those of keyspaces.
+	queue loginQueue
 	// verified caches fast hashes of the passwords that were correct, because connection pools open
 	// many connections at once.
 	verified sync.Map
 }
+
+// loginQueue lets only a few logins of one port wait for a slot. The ports therefore take turns,
+// however many clients of one of them have a wrong password.
+type loginQueue chan struct{}
+
+func newLoginQueue() loginQueue { return make(loginQueue, maxConcurrentHashes) }
 
 // HashPassword returns the salt and the hash that a cluster stores for a password.
 func HashPassword(password []byte) []byte {
 	salt := make([]byte, saltBytes)
 	_, _ = rand.Read(salt) // it never fails
 	return append(salt, stretch(password, salt)...)
+}
+
+// RehashPassword is HashPassword, but returns the stored hash if that belongs to the same password.
+// Sessions and the tokens of logins last for as long as the hash does.
+func RehashPassword(stored string, password []byte) []byte {
+	// A hash of bcrypt also accepts the other passwords that begin like a long one.
+	exact := len(stored) == users.PasswordBytes || users.IsBcrypt(stored) && len(password) < bcryptInput
+	if exact && matches([]byte(stored), password) {
+		return []byte(stored)
+	}
+	return HashPassword(password)
 }
 
 func stretch(password, salt []byte) []byte {
@@ -54,13 +73,13 @@ func (g *Guard) checkPassword(ctx context.Context, name string, password []byte)
 	if u != nil {
 		copy(stored, u.Password)
 	}
-	if err := g.passwords.check(ctx, stored, password); err != nil {
+	if err := g.passwords.check(ctx, g.passwords.queue, stored, password); err != nil {
 		return nil, err
 	}
 	return principalOf(u, u.Password), nil
 }
 
-func (p *passwords) check(ctx context.Context, stored, password []byte) error {
+func (p *passwords) check(ctx context.Context, queue loginQueue, stored, password []byte) error {
 	if users.IsBcrypt(string(stored)) { // Otherwise each suffix would get an entry in the cache.
 		password = password[:min(len(password), bcryptInput)]
 	}
@@ -70,11 +89,13 @@ func (p *passwords) check(ctx context.Context, stored, password []byte) error {
 	if _, ok := p.verified.Load(quick); ok {
 		return nil
 	}
-	select {
-	case p.slots <- struct{}{}:
-		defer func() { <-p.slots }()
-	case <-ctx.Done():
-		return ErrBusy
+	for _, stage := range []chan struct{}{queue, p.slots} {
+		select {
+		case stage <- struct{}{}:
+			defer func() { <-stage }()
+		case <-ctx.Done():
+			return ErrBusy
+		}
 	}
 	if _, ok := p.verified.Load(quick); !ok && !matches(stored, password) {
 		return ErrSecret

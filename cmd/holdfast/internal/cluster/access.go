@@ -144,7 +144,7 @@ func (s accessCommands) accessPassword() *cobra.Command {
 		Use:   "password NAME",
 		Short: "Set the password with which Redis and etcd clients log in as a user",
 		Long: "Set a user's password for Redis and etcd clients. Redis clients that send no name log in as the user `default`.\n" +
-			"Prefer tokens, which cannot be guessed.",
+			"Prefer tokens, which cannot be guessed. Setting the password that a user already has changes nothing.",
 		Example: "  holdfast access password app1 --file password.txt",
 		Args:    exit.Args(1, 1),
 	}
@@ -165,10 +165,28 @@ func (s accessCommands) accessPassword() *cobra.Command {
 		if err != nil {
 			return exit.Usagef("", "--file: %w", err)
 		}
-		req.Hash = auth.HashPassword(password)
+		stored, err := s.storedPassword(c.Context(), req.Role, names[0])
+		if err != nil {
+			return err
+		}
+		req.Hash = auth.RehashPassword(stored, password)
 		return s.changeAccess(c.Context(), "set the password", req, nil, "The password is set.")
 	}
 	return c
+}
+
+// storedPassword returns the hash of a user's password, or "".
+func (s accessCommands) storedPassword(ctx context.Context, role, name string) (string, error) {
+	newest, err := s.askAccess(ctx, "set the password", &kvpb.AccessRequest{})
+	if err != nil {
+		return "", err
+	}
+	// The oldest nodes with users cannot export them. The list is then nil, and the hash will be new.
+	list, _ := s.readUsers(ctx, newest.TableVersion)
+	if u := list.Find(role, name); u != nil {
+		return u.Password, nil
+	}
+	return "", nil
 }
 
 func readPassword(file string, in io.Reader) ([]byte, error) {
