@@ -14,6 +14,8 @@ type Bundle struct {
 	// Certificates must not be modified.
 	Certificates []*x509.Certificate
 	pool         *x509.CertPool
+	// revoked has the serial numbers of the certificates that clients may no longer use.
+	revoked map[string]bool
 }
 
 // ParseBundle reads the certificates of CAs in PEM format.
@@ -67,6 +69,11 @@ func (v Validity) Check(now time.Time) error {
 // Verify checks a chain, leaf first, at a point in time. If several paths lead to a trusted CA, as
 // after a CA certificate was renewed, it describes the path that lasts longest.
 func (b *Bundle) Verify(chain []*x509.Certificate, at time.Time, usage x509.ExtKeyUsage) (best Validity, err error) {
+	if usage == x509.ExtKeyUsageClientAuth {
+		if err := b.checkRevoked(chain); err != nil {
+			return best, err
+		}
+	}
 	intermediates := x509.NewCertPool()
 	for _, cert := range chain[1:] {
 		intermediates.AddCert(cert)

@@ -165,7 +165,7 @@ func (c *Credentials) reviewConns() {
 // review returns why the connection must be closed, or "". The caller holds openConns.mu.
 func (k *Conn) review(l *loaded, now time.Time) (reason string) {
 	due := !k.due.IsZero() && now.After(k.due)
-	if !due && (k.checked == l || k.checked.files.cas == l.files.cas) {
+	if !due && (k.checked == l || k.checked.files.trustsLike(l.files)) {
 		k.checked = l
 		return ""
 	}

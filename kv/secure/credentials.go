@@ -102,6 +102,9 @@ func (c *Credentials) readFiles() (files, error) {
 
 // parse checks that the files belong together, regardless of the time.
 func (c *Credentials) parse(f files) (l *loaded, err error) {
+	if c.foreign {
+		return c.parseForeign(f)
+	}
 	l = &loaded{files: f}
 	if l.cas, err = ParseBundle([]byte(f.cas)); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, CAFile), err)
@@ -109,12 +112,6 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 	if c.tokenFile != "" {
 		l.token, l.identity.Cluster, err = c.tokens.load(c.tokenFile)
 		return l, err
-	}
-	if c.foreign {
-		if err := l.parseForeign(); err != nil {
-			return nil, fmt.Errorf("the certificate in %s: %w", c.dir, err)
-		}
-		return l, nil
 	}
 	path := filepath.Join(c.dir, CertificateFile)
 	if l.chain, err = ParseCertificates([]byte(f.certificate)); err != nil {

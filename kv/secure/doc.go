@@ -25,4 +25,6 @@
 //	       extends beyond its CA's, it expires with the CA.
 //	SEC-7  A certificate that foreign credentials accept has a common name, but no identity in the
 //	       cluster, whatever its URIs say. Such credentials may also change to an unrelated CA.
+//	SEC-8  Foreign credentials accept any file of CAs that etcd accepts, if it has a certificate.
+//	       They reject a chain with a serial number in ca.crl, also on open connections.
 package secure

@@ -62,7 +62,14 @@ func ReadFile(path string) ([]byte, error) {
 }
 
 // files holds the contents of a directory with credentials.
-type files struct{ cas, certificate, key string }
+type files struct {
+	cas, certificate, key string
+	// revoked is only read for foreign credentials.
+	revoked string
+}
+
+// trustsLike reports whether both accept the same certificates.
+func (f files) trustsLike(other files) bool { return f.cas == other.cas && f.revoked == other.revoked }
 
 // readFiles reads a directory. A client with a token needs only the CA bundle.
 func readFiles(dir string, onlyCAs bool) (f files, err error) {
@@ -94,11 +101,14 @@ func pemBlocks(text string) (blocks []*pem.Block, err error) {
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		blocks = append(blocks, block)
 	}
-	if len(blocks) < strings.Count("\n"+text, "\n-----BEGIN ") {
+	if len(blocks) < countBlocks(text) {
 		return nil, errors.New("it has a PEM block that is incomplete or damaged")
 	}
 	return blocks, nil
 }
+
+// countBlocks also counts the blocks that pem.Decode skips.
+func countBlocks(text string) int { return strings.Count("\n"+text, "\n-----BEGIN ") }
 
 // ParseCertificates returns the certificates in PEM data, at least one. It ignores other blocks.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {

@@ -2,6 +2,7 @@ package secure
 
 import (
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,11 +44,52 @@ func readForeignFiles(dir string) (files, error) {
 		}
 		contents = append(contents, string(data))
 	}
-	return files{cas: contents[0], certificate: contents[1], key: contents[2]}, nil
+	revoked, err := readRevocations(dir)
+	return files{cas: contents[0], certificate: contents[1], key: contents[2], revoked: revoked}, err
 }
 
-// parseForeign adds the certificate of a port to its CAs.
-func (l *loaded) parseForeign() (err error) {
+// parseForeign is Credentials.parse for the files of a port.
+func (c *Credentials) parseForeign(f files) (l *loaded, err error) {
+	l = &loaded{files: f}
+	path := filepath.Join(c.dir, CAFile)
+	current := c.loaded.Load()
+	// A damaged block in a file that has just changed may be a copy in progress (SEC-3).
+	if _, err := pemBlocks(f.cas); err != nil && current != nil && current.files.cas != f.cas {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	var skipped int
+	if l.cas, skipped = parseForeignBundle(f.cas); len(l.cas.Certificates) == 0 {
+		return nil, fmt.Errorf("%s: it has no certificate in PEM format that can be read", path)
+	}
+	if skipped > 0 && current == nil {
+		c.log.Warn("ignoring PEM blocks that are not valid certificates", "file", path, "blocks", skipped)
+	}
+	if l.cas.revoked, err = parseRevocations(f.revoked); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, revocationFile), err)
+	}
+	if err := l.parseOwnCertificate(); err != nil {
+		return nil, fmt.Errorf("the certificate in %s: %w", c.dir, err)
+	}
+	return l, nil
+}
+
+// parseForeignBundle accepts at least what etcd accepts as --trusted-ca-file: certificates of any
+// kind, under any label. That includes CAs without extensions, and the certificates of single
+// clients. Verification decides which of them may issue others.
+func parseForeignBundle(text string) (b *Bundle, skipped int) {
+	b = &Bundle{pool: x509.NewCertPool()}
+	text = pemRepairs.Replace(text)
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			b.Certificates = append(b.Certificates, cert)
+			b.pool.AddCert(cert)
+		}
+	}
+	return b, countBlocks(text) - len(b.Certificates)
+}
+
+// parseOwnCertificate adds the certificate of a port to its CAs.
+func (l *loaded) parseOwnCertificate() (err error) {
 	if l.chain, err = ParseCertificates([]byte(l.files.certificate)); err != nil {
 		return err
 	}

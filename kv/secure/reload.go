@@ -97,7 +97,7 @@ func (c *Credentials) reload() {
 		return
 	}
 	// A bad certificate must not hold up a change of the CAs that suits the certificate in use.
-	kept := files{cas: f.cas, certificate: current.files.certificate, key: current.files.key}
+	kept := files{cas: f.cas, revoked: f.revoked, certificate: current.files.certificate, key: current.files.key}
 	if kept != current.files && kept != f {
 		if next, err := c.successor(current, kept); err == nil {
 			c.use(next)

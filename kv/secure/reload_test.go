@@ -174,7 +174,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(string(a.Certificate), string(certificate), string(key))
 	f.Add("-----BEGIN CERTIFICATE-----\n", string(key), string(certificate))
 	f.Fuzz(func(t *testing.T, authorities, certificate, key string) {
-		if l, err := new(Credentials).parse(files{authorities, certificate, key}); err == nil {
+		if l, err := new(Credentials).parse(files{cas: authorities, certificate: certificate, key: key}); err == nil {
 			require.True(t, l.certificate.Leaf.Equal(l.chain[0]))
 			require.NotNil(t, l.validity.Root)
 		}

@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -31,7 +32,7 @@ type CA struct {
 // NewCA returns a CA. It panics if the key cannot sign certificates.
 func NewCA(key crypto.Signer) *CA {
 	ca := &CA{Lifetime: 365 * 24 * time.Hour, key: key}
-	ca.root = &x509.Certificate{Subject: pkix.Name{CommonName: "etcd-ca"}, IsCA: true, KeyUsage: x509.KeyUsageCertSign}
+	ca.root = &x509.Certificate{Subject: pkix.Name{CommonName: "etcd-ca"}, IsCA: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	ca.root = ca.sign(ca.root)
 	return ca
 }
@@ -55,6 +56,19 @@ func (ca *CA) Client(name string, uris ...*url.URL) tls.Certificate {
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	return tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: ca.key}
+}
+
+// Revoke returns a list of revoked certificates in DER format.
+func (ca *CA) Revoke(certificates ...tls.Certificate) ([]byte, error) {
+	list := &x509.RevocationList{Number: big.NewInt(1)}
+	for _, c := range certificates {
+		cert, err := x509.ParseCertificate(c.Certificate[0])
+		if err != nil {
+			return nil, err
+		}
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, x509.RevocationListEntry{SerialNumber: cert.SerialNumber, RevocationTime: time.Now()})
+	}
+	return x509.CreateRevocationList(rand.Reader, list, ca.root, ca.key)
 }
 
 // WriteDir fills a directory like kubeadm's pki/etcd.

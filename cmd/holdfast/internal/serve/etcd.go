@@ -35,7 +35,7 @@ func (o *etcdOptions) addTo(f *pflag.FlagSet) {
 	config.ListVar(f, &o.listen, EtcdFlag, nil,
 		"serve keyspaces to etcd clients (comma-separated NAME=HOST:PORT); an address that other machines can reach requires --tls-dir, --etcd-tls-dir or --insecure")
 	config.ListVar(f, &o.tlsDirs, "etcd-tls-dir", nil,
-		"give keyspaces their own certificates (comma-separated NAME=DIR); DIR has ca.crt, and tls.crt and tls.key or server.crt and server.key")
+		"give keyspaces their own certificates (comma-separated NAME=DIR); DIR has ca.crt, and tls.crt and tls.key or server.crt and server.key, and may have ca.crl with revoked certificates")
 	config.ListVar(f, &o.certAuth, "etcd-client-cert-auth", nil,
 		"keyspaces with --etcd-tls-dir whose clients need a certificate even if they log in with a password (comma-separated)")
 	config.ListVar(f, &o.advertise, "etcd-advertise", nil, "URLs that etcd clients find in the member list, if they differ from --etcd-listen (comma-separated NAME=URL)")
