@@ -66,6 +66,7 @@ func (s showCommands) check(ctx context.Context) condition {
 	} else {
 		c.unsharded(ctx, reports)
 	}
+	c.Warnings = append(c.Warnings, nodestatus.OpenPortWarnings(reports, nodestatus.GuardedKeyspaces(reports)...)...)
 	if len(c.Problems) > 0 {
 		c.Outcome = verdict.Violated
 	}

@@ -68,6 +68,9 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 	if err := source.users.check(ctx, s.streams, conn, source.replace); err != nil {
 		return err
 	}
+	if err := s.warnOfOpenPort(ctx, conn, source.keyspace); err != nil {
+		return err
+	}
 	return conn.WithClient(func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
 }
 
