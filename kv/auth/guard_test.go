@@ -115,3 +115,18 @@ func TestReservationsOfReadersAreShared(t *testing.T) {
 		}
 	}
 }
+
+// ACCESS-9: a watch of the Go client that was opened earlier gets no changes while the list of users
+// may be out of date.
+func TestWatchesNeedAConfirmedList(t *testing.T) {
+	g := newGuard()
+	g.SetUsers(nil)
+	c := &Call{guard: g, who: app}
+	deliver := func() kvpb.Code {
+		return c.Amend(&kvpb.Request{Kind: kvpb.RequestKind_WATCH}, &kvpb.Response{Code: kvpb.Code_OK, Changes: []*kvpb.Change{{Key: []byte("k")}}}).Code
+	}
+	g.SetConfirmed(time.Now().Add(time.Hour), true)
+	require.Equal(t, kvpb.Code_OK, deliver())
+	g.SetConfirmed(time.Now().Add(-time.Hour), true)
+	require.Equal(t, kvpb.Code_UNAVAILABLE, deliver())
+}

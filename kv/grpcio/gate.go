@@ -91,7 +91,7 @@ func (k *KV) awaitCurrency(ctx context.Context, req *kvpb.Request) {
 // with an old list of users must not, since that node may have new values (ACCESS-9).
 func mayForward(ctx context.Context) bool {
 	call := authenticatedCall(ctx)
-	return !isForwarded(ctx) && (call == nil || call.Currency() == auth.Confirmed)
+	return call == nil || call.Currency() == auth.Confirmed
 }
 
 func addressOf(ctx context.Context) string {

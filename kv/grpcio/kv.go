@@ -210,7 +210,10 @@ func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	resp := k.local(ctx, req)
 	// Requests for a cluster snapshot or a range are not forwarded, because the client must know
 	// which node keeps the state for further pages.
-	if redirects(resp) && req.Snapshot == 0 && req.Range == nil && mayForward(ctx) {
+	if redirects(resp) && req.Snapshot == 0 && req.Range == nil && !isForwarded(ctx) {
+		if !mayForward(ctx) {
+			return failed(req.Id, service.Denial(auth.ErrUnconfirmed))
+		}
 		resp = k.route(ctx, req, resp)
 	}
 	return resp

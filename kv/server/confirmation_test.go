@@ -247,3 +247,31 @@ func testUsersAreServedWithoutTheDriver(t *testing.T) {
 	time.Sleep(3 * users.ConfirmedFor)
 	require.True(t, must(kv.Get(t.Context(), &kvpb.GetRequest{Key: []byte("a/k"), Stale: true})).Found)
 }
+
+// ACCESS-9: a node that is cut off does not pass a stale read on to a node with newer values.
+func TestStaleReadsStayOnAnUnconfirmedNode(t *testing.T) {
+	inVirtualTime(t, testStaleReadsStayOnAnUnconfirmedNode)
+}
+
+func testStaleReadsStayOnAnUnconfirmedNode(t *testing.T) {
+	c := &censored{}
+	c.guarded = newGuardedWith(t, 3, func(cfg *Config) {
+		cfg.Partitions = 1
+		cfg.Replicas = 1
+		cfg.Tuning.Node = func(n *node.Config, deps *node.Deps) { deps.Host = censoredHost{deps.Host, n.ID, c} }
+	})
+	c.awaitReady(1, 2, 3)
+	time.Sleep(10 * time.Second)
+	var id env.NodeID
+	for _, candidate := range sortedIDs(c.members) {
+		if groups := c.status(candidate).Groups; len(groups) == 1 && groups[0].Group == placement.MetaGroup {
+			id = candidate
+		}
+	}
+	kv := kvpb.NewKVClient(c.conn(id, secure.User, "app"))
+	get := &kvpb.GetRequest{Key: []byte("a/k"), Stale: true}
+	must(kv.Get(t.Context(), get))
+	c.hold(func(from, to env.NodeID, _ []byte) bool { return from == id || to == id })
+	time.Sleep(2 * users.ConfirmedFor)
+	require.Equal(t, codes.Unavailable, status.Code(errOf(kv.Get(t.Context(), get))))
+}

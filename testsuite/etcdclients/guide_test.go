@@ -14,7 +14,6 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/holdfastdb/holdfast/internal/testport"
-	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -44,8 +43,8 @@ func writeEtcdPKI(t *testing.T, dir string) {
 
 // Goal: the guide leads to a cluster that has etcd's keys, and gives them to nobody without a
 // certificate. Method: bash runs the commands of the page, with local addresses and paths.
-func TestTheMigrationGuideKeepsSecrets(t *testing.T) {
-	testsize.Require(t, testsize.Full)
+func TestEtcdctlAndHoldfastFollowTheMigrationGuide(t *testing.T) {
+	requireNightly(t, "bash")
 	dir, pki := t.TempDir(), t.TempDir()
 	in := func(name string) string { return filepath.Join(pki, name) }
 	writeEtcdPKI(t, pki)

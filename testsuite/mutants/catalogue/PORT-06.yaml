@@ -6,7 +6,7 @@ source: no system in particular
 testbed: in-process
 oracles: [permissions]
 edits:
-  - package: kv/etcd
-    func: leasesOf
+  - package: kv/keyspace
+    func: appendLeases
     old: ', op.RequestTxn.GetFailure()'
     new: ''
