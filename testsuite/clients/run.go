@@ -47,6 +47,9 @@ type Config struct {
 	Upgraded func() bool
 	// Backups makes the run take backups even if its plan has none.
 	Backups bool
+	// BackupTLSDir, if set, has the certificate with which all clients take backups. Keyspaces with
+	// a CA of their own require an operator's.
+	BackupTLSDir string
 	// Logs returns the committed entries of the cluster, or nil if some are lost. Check calls it
 	// once to compare the responses with the sequential model. It may be nil.
 	Logs func() *Logs

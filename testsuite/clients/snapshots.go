@@ -52,6 +52,15 @@ func (d *snapshotDriver) finish(ctx context.Context) error {
 
 // take takes a snapshot, reads it and checks it.
 func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec *snapshots.Snapshot) (err error) {
+	c := a.client()
+	if spec.Backup && d.cfg.BackupTLSDir != "" {
+		cfg := a.config
+		cfg.TLSDir = d.cfg.BackupTLSDir
+		if c, err = client.Dial(ctx, cfg); err != nil {
+			return err
+		}
+		defer c.Close()
+	}
 	read := ledger.Read{By: fmt.Sprintf("a snapshot of client %d", a.number), Atomic: true, Complete: true}
 	got := failure(history.Failed, errNotRead)
 	if txns, ok := driverOf[*txnDriver](d.Run); ok && spec.Page > 0 {
@@ -60,7 +69,7 @@ func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec 
 	}
 	stop := d.writeChain(ctx, fork(s), a)
 	read.Call = d.ledger.Now()
-	snapshot, err := a.client().Snapshot(ctx)
+	snapshot, err := c.Snapshot(ctx)
 	read.Return = d.ledger.Now()
 	stop()
 	if err != nil {

@@ -204,7 +204,7 @@ func (e *execution) prepare(abort context.CancelFunc) {
 func (e *execution) clientsConfig(faults *scenario.Executor) clients.Config {
 	return clients.Config{
 		Plan: e.Plan, UnderFault: faults.UnderFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
-		Backups: endsWithRestore(e.Run), Upgraded: e.upgraded.Load,
+		Backups: endsWithRestore(e.Run), BackupTLSDir: e.Operator.TLSDir, Upgraded: e.upgraded.Load,
 		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
 		Logs:    func() *clients.Logs { return e.logs },
 		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
