@@ -16,6 +16,9 @@ const maxTickets = 2048
 // Call is an authenticated call of a method of the wire interface. It authorizes the requests that
 // the call carries. It is not safe for concurrent use.
 type Call struct {
+	// HasNoPort, if set, reports whether it is certain that no node serves a keyspace. Amend calls it.
+	HasNoPort func(keyspace string) bool
+
 	guard   *Guard
 	who     *Principal
 	address string

@@ -31,6 +31,7 @@
 //	ACCESS-9  A node changes nothing for a client, and reveals no key to it, unless it has recently
 //	          confirmed its list of users. A node whose replicas are as old as its list may still
 //	          serve stale reads.
-//	ACCESS-10 A cluster snapshot gives a user the records of a keyspace only if the node would serve
-//	          all its keys to that user at its port. Otherwise the page is rejected, not filtered.
+//	ACCESS-10 A cluster snapshot gives a user the records of a keyspace only if that user could read
+//	          all its keys at its port, whose CA the node must know unless there is no port.
+//	          Otherwise the page is rejected, not filtered.
 package auth

@@ -27,15 +27,21 @@ type Realm struct {
 	logins  loginQueue
 }
 
-// Realm returns the realm of a keyspace. With a CA of its own, it knows nobody of the cluster.
+// Realm returns the realm of a keyspace that the node serves. With a CA of its own, it knows nobody
+// of the cluster.
 func (g *Guard) Realm(keyspace string, ownCA bool) *Realm {
+	r := g.newRealm(keyspace, ownCA)
+	g.realms.Store(keyspace, r)
+	return r
+}
+
+func (g *Guard) newRealm(keyspace string, ownCA bool) *Realm {
 	r := &Realm{guard: g, keyspace: keyspace, role: users.RoleIn(keyspace), ownCA: ownCA, allKeys: grantsIn(keyspace, users.Everything())}
 	r.logins = newLoginQueue()
 	r.roles = []string{r.role}
 	if !ownCA {
 		r.roles = append(r.roles, users.RoleUser)
 	}
-	g.realms.Store(keyspace, r)
 	return r
 }
 

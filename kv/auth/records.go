@@ -28,16 +28,18 @@ func (c *Call) checkRecords(page []*kvpb.Pair) error {
 	return nil
 }
 
-// whyWithheld returns why this node would not serve all keys of a keyspace to the client at the
-// port of that keyspace, or "".
+// whyWithheld returns why the client could not read all keys of a keyspace at its port, or "".
 func (c *Call) whyWithheld(name string) string {
-	found, served := c.guard.realms.Load(name)
-	if !served {
+	who := *c.who
+	switch found, served := c.guard.realms.Load(name); {
+	case served:
+		who.realm = found.(*Realm)
+	case c.HasNoPort != nil && c.HasNoPort(name):
+		who.realm = c.guard.newRealm(name, false)
+	default:
 		// Only the nodes that serve a keyspace know its CA.
 		return "this node does not serve it, and so cannot tell whether it has a CA of its own"
 	}
-	who := *c.who
-	who.realm = found.(*Realm)
 	if who.realm.ownCA {
 		return "it has a CA of its own"
 	}

@@ -10,8 +10,10 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
@@ -92,6 +94,18 @@ func (k *KV) awaitCurrency(ctx context.Context, req *kvpb.Request) {
 func mayForward(ctx context.Context) bool {
 	call := authenticatedCall(ctx)
 	return call == nil || call.Currency() == auth.Confirmed
+}
+
+// hasNoPort reports whether the member list of a keyspace is empty. The node has just taken a
+// snapshot as the leader of its partition, so its own replica will do.
+func (k *KV) hasNoPort(ctx context.Context, name string) bool {
+	query, _ := proto.Marshal(&etcdpb.Query{Members: true}) // This message cannot be invalid.
+	resp := k.local(ctx, &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: true, Ops: []*kvpb.Op{{Key: []byte(name), Value: query}}})
+	var reply etcdpb.Reply
+	if len(resp.Results) != 1 || proto.Unmarshal(resp.Results[0].Value, &reply) != nil {
+		return false
+	}
+	return reply.Failure == etcdpb.Failure_SUCCESS && len(reply.Members) == 0
 }
 
 func addressOf(ctx context.Context) string {

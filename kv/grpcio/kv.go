@@ -191,6 +191,7 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		resp = k.onLeader(ctx, req)
 		k.logRequest(ctx, req, resp, time.Since(began))
 		if call != nil && auth.NeedsAmending(req) {
+			call.HasNoPort = func(name string) bool { return k.hasNoPort(ctx, name) }
 			resp = call.Amend(req, resp)
 		}
 		return service.Result{Code: resp.Code, Bytes: contentBytes(resp)}

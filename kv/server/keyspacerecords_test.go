@@ -19,7 +19,7 @@ import (
 // do about the others. An operator gets all of them.
 func TestSnapshotsWithholdKeyspacesFromUsers(t *testing.T) {
 	for name, why := range map[string]string{
-		"open": "", "own": "a CA of its own", "users": "requires a grant", "elsewhere": "does not serve it",
+		"open": "", "unserved": "", "own": "a CA of its own", "users": "requires a grant", "elsewhere": "does not serve it",
 	} {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -35,6 +35,9 @@ func TestSnapshotsWithholdKeyspacesFromUsers(t *testing.T) {
 			g.act(kvpb.AccessAction_ACCESS_REQUIRE_USERS, users.RoleKeyspace, "users", nil)
 			operator := g.dial(g.keys.of(secure.Operator, "o"), "")
 			must(etcd.Send(t.Context(), operator, name, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: putRequest("k", "secret")}}))
+			if name == "elsewhere" {
+				must(etcd.Send(t.Context(), operator, name, &etcdpb.Command{Announce: &etcdpb.Member{ID: 2, ClientURLs: []string{"https://127.0.0.2:2379"}}}))
+			}
 
 			read := func(c *client.Client) (string, error) {
 				snapshot := must(c.Snapshot(t.Context()))

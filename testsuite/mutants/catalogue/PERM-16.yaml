@@ -8,5 +8,5 @@ directed:
 edits:
   - package: kv/auth
     func: Call.whyWithheld
-    old: 'if !served {'
-    new: 'if !served { return "" }; if !served {'
+    old: 'c.HasNoPort != nil && c.HasNoPort(name)'
+    new: 'true'
