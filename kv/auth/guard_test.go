@@ -116,8 +116,8 @@ func TestReservationsOfReadersAreShared(t *testing.T) {
 	}
 }
 
-// ACCESS-9: a watch of the Go client that was opened earlier gets no changes while the list of users
-// may be out of date.
+// ACCESS-9: a watch of the Go client that was opened earlier gets no changes while the list of
+// users may be out of date.
 func TestWatchesNeedAConfirmedList(t *testing.T) {
 	g := newGuard()
 	g.SetUsers(nil)

@@ -55,8 +55,8 @@ func (k *space) checkLeaseAccess(c *etcdpb.Command) error {
 
 const errLeaseDenied = failure(etcdpb.Failure_LEASE_DENIED)
 
-// checkLease returns errLeaseDenied if a lease has a key outside the prefixes. access may be nil. It
-// reads one key for each prefix, however many the lease has.
+// checkLease returns errLeaseDenied if a lease has a key outside the prefixes. access may be nil.
+// It reads one key for each prefix, however many the lease has.
 func (k *space) checkLease(id int64, access *etcdpb.LeaseAccess) error {
 	if access == nil {
 		return nil

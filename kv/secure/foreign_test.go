@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// version1 returns a file that OpenSSL 3.0 has made without extensions, which Go cannot do: a CA, two
-// of its clients, and a list that revokes one of them.
+// version1 returns a file that OpenSSL 3.0 has made without extensions, which Go cannot do: a CA,
+// two of its clients, and a list that revokes one of them.
 func version1(t *testing.T, name string) []byte {
 	data, err := os.ReadFile(filepath.Join("testdata", "version1", name))
 	require.NoError(t, err)

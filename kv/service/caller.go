@@ -120,8 +120,8 @@ func (c Caller) AwaitCurrency(ctx context.Context, required auth.Currency) *Erro
 	return Denial(err)
 }
 
-// AwaitCurrency is Caller.AwaitCurrency for a call that does not pass through Execute. It also gives
-// up after some time, when the node stops, and when it is cut off.
+// AwaitCurrency is Caller.AwaitCurrency for a call that does not pass through Execute. It also
+// gives up after some time, when the node stops, and when it is cut off.
 func (s *Service) AwaitCurrency(ctx context.Context, caller Caller, required auth.Currency, patience time.Duration) *Error {
 	if !caller.lacks(required) {
 		return nil
@@ -133,8 +133,8 @@ func (s *Service) AwaitCurrency(ctx context.Context, caller Caller, required aut
 	return caller.AwaitCurrency(ctx, required)
 }
 
-// AuthorizeConfirmed is Authorize with a confirmed list of users, for which it waits until ctx ends.
-// A stream calls it before it sends new values.
+// AuthorizeConfirmed is Authorize with a confirmed list of users, for which it waits until ctx
+// ends. A stream calls it before it sends new values.
 func (c Caller) AuthorizeConfirmed(ctx context.Context, check func(*auth.Permit) error) *Error {
 	if err := c.AwaitCurrency(ctx, auth.Confirmed); err != nil {
 		return err
