@@ -35,7 +35,7 @@ var rules = buildRules(map[Permissions]string{
 		ChangeMembersRequest.set_priority ChangeMembersRequest.partition
 		AddMember.node AddMember.address AddMember.as_learner AddMember.priority AddMember.store
 		RemoveMember.node PromoteMember.node DemoteMember.node SetPriority.node SetPriority.priority
-		TransferLeaderRequest.to_node TransferLeaderRequest.partition
+		TransferLeaderRequest.to_node TransferLeaderRequest.partition DigestRequest.partition
 		ManageNodeRequest.node ManageNodeRequest.action ManageNodeRequest.force ManageNodeRequest.weight ManageNodeRequest.zone
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
 		SetReplicasRequest.replicas SetReplicasRequest.force SetReplicasRequest.table_version
@@ -55,6 +55,7 @@ var rules = buildRules(map[Permissions]string{
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.SetReplicas Cluster.Upgrade Cluster.Access
+		Cluster.Scrub Cluster.Digest
 		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version Op.restored_lease
 		LIST_LEASES Request.lease_after KEYSPACE_WRITE KEYSPACE_READ KEYSPACE_WAIT RESTORE_KEYSPACE`,
 	Peer: `

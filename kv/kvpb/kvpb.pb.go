@@ -4178,7 +4178,9 @@ type GroupStatus struct {
 	KeyCount *KeyCount `protobuf:"bytes,29,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
 	// keyspaces is unset unless StatusRequest.keyspaces asks for it. It is also unset for the metadata
 	// group, and until the node has read them for the first time.
-	Keyspaces     *KeyspaceList `protobuf:"bytes,30,opt,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	Keyspaces *KeyspaceList `protobuf:"bytes,30,opt,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	// digest is unset unless Cluster.Digest has asked for one since the replica started.
+	Digest        *ReplicaDigest `protobuf:"bytes,31,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4419,6 +4421,13 @@ func (x *GroupStatus) GetKeyCount() *KeyCount {
 func (x *GroupStatus) GetKeyspaces() *KeyspaceList {
 	if x != nil {
 		return x.Keyspaces
+	}
+	return nil
+}
+
+func (x *GroupStatus) GetDigest() *ReplicaDigest {
+	if x != nil {
+		return x.Digest
 	}
 	return nil
 }
@@ -4847,7 +4856,9 @@ type NodeStatus struct {
 	Problems []*NodeProblem `protobuf:"bytes,20,rep,name=problems,proto3" json:"problems,omitempty"`
 	// etcd_ports are the addresses at which the node listens for etcd's clients. Versions whose
 	// max_level is below 9 do not report them.
-	EtcdPorts     []*EtcdPort `protobuf:"bytes,21,rep,name=etcd_ports,json=etcdPorts,proto3" json:"etcd_ports,omitempty"`
+	EtcdPorts []*EtcdPort `protobuf:"bytes,21,rep,name=etcd_ports,json=etcdPorts,proto3" json:"etcd_ports,omitempty"`
+	// scrub is unset in versions that do not verify their data in the background.
+	Scrub         *ScrubStatus `protobuf:"bytes,22,opt,name=scrub,proto3" json:"scrub,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5029,6 +5040,305 @@ func (x *NodeStatus) GetEtcdPorts() []*EtcdPort {
 	return nil
 }
 
+func (x *NodeStatus) GetScrub() *ScrubStatus {
+	if x != nil {
+		return x.Scrub
+	}
+	return nil
+}
+
+type ScrubRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScrubRequest) Reset() {
+	*x = ScrubRequest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScrubRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScrubRequest) ProtoMessage() {}
+
+func (x *ScrubRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScrubRequest.ProtoReflect.Descriptor instead.
+func (*ScrubRequest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+}
+
+// ScrubStatus describes the passes in which a node verifies the checksums of its data.
+type ScrubStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// These describe the last complete pass since the node started. finished is in seconds since
+	// 1970, and 0 if there has been none.
+	Finished   int64  `protobuf:"varint,1,opt,name=finished,proto3" json:"finished,omitempty"`
+	DurationMs uint64 `protobuf:"varint,2,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	Bytes      uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// damage describes the damage that a pass has found, if any.
+	Damage string `protobuf:"bytes,4,opt,name=damage,proto3" json:"damage,omitempty"`
+	// error says why the last pass could not read the data. It is empty if that pass was complete.
+	Error         string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScrubStatus) Reset() {
+	*x = ScrubStatus{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScrubStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScrubStatus) ProtoMessage() {}
+
+func (x *ScrubStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScrubStatus.ProtoReflect.Descriptor instead.
+func (*ScrubStatus) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *ScrubStatus) GetFinished() int64 {
+	if x != nil {
+		return x.Finished
+	}
+	return 0
+}
+
+func (x *ScrubStatus) GetDurationMs() uint64 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
+}
+
+func (x *ScrubStatus) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *ScrubStatus) GetDamage() string {
+	if x != nil {
+		return x.Damage
+	}
+	return ""
+}
+
+func (x *ScrubStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+type DigestRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partition     uint64                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestRequest) Reset() {
+	*x = DigestRequest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestRequest) ProtoMessage() {}
+
+func (x *DigestRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
+func (*DigestRequest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *DigestRequest) GetPartition() uint64 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+type DigestResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Code    Code                   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
+	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// index is the log index that the digests will be for.
+	Index         uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestResponse) Reset() {
+	*x = DigestResponse{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestResponse) ProtoMessage() {}
+
+func (x *DigestResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
+func (*DigestResponse) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *DigestResponse) GetCode() Code {
+	if x != nil {
+		return x.Code
+	}
+	return Code_CODE_UNSPECIFIED
+}
+
+func (x *DigestResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *DigestResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// ReplicaDigest is a checksum of all records of a replica at one log index.
+type ReplicaDigest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// done is set when records and sum cover all records. Until then they show the progress.
+	Done          bool   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	Records       uint64 `protobuf:"varint,3,opt,name=records,proto3" json:"records,omitempty"`
+	Sum           uint64 `protobuf:"fixed64,4,opt,name=sum,proto3" json:"sum,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicaDigest) Reset() {
+	*x = ReplicaDigest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicaDigest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicaDigest) ProtoMessage() {}
+
+func (x *ReplicaDigest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicaDigest.ProtoReflect.Descriptor instead.
+func (*ReplicaDigest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *ReplicaDigest) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ReplicaDigest) GetDone() bool {
+	if x != nil {
+		return x.Done
+	}
+	return false
+}
+
+func (x *ReplicaDigest) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *ReplicaDigest) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
 // EtcdPort is an address at which a node serves a keyspace.
 type EtcdPort struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -5048,7 +5358,7 @@ type EtcdPort struct {
 
 func (x *EtcdPort) Reset() {
 	*x = EtcdPort{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5370,7 @@ func (x *EtcdPort) String() string {
 func (*EtcdPort) ProtoMessage() {}
 
 func (x *EtcdPort) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5383,7 @@ func (x *EtcdPort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EtcdPort.ProtoReflect.Descriptor instead.
 func (*EtcdPort) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *EtcdPort) GetKeyspace() string {
@@ -5114,10 +5424,10 @@ func (x *EtcdPort) GetCertificateExpires() int64 {
 // NodeProblem is a reason why a running node serves slowly, or not at all.
 type NodeProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// state is "stalled", "slow" or "overloaded".
+	// state is "stalled", "slow", "overloaded", "full" or "damaged".
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// cause is "disk", "engine" or "network" for the first two, and "writes", "reads", "requests"
-	// or "network" for an overload.
+	// cause is "disk", "engine" or "network" for the first two, "writes", "reads", "requests" or
+	// "network" for an overload, and "disk" for the last two.
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// message describes the problem to an operator.
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -5127,7 +5437,7 @@ type NodeProblem struct {
 
 func (x *NodeProblem) Reset() {
 	*x = NodeProblem{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5139,7 +5449,7 @@ func (x *NodeProblem) String() string {
 func (*NodeProblem) ProtoMessage() {}
 
 func (x *NodeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5152,7 +5462,7 @@ func (x *NodeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeProblem.ProtoReflect.Descriptor instead.
 func (*NodeProblem) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *NodeProblem) GetState() string {
@@ -5194,7 +5504,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5516,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5529,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Security) GetTls() bool {
@@ -5268,7 +5578,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5280,7 +5590,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5293,7 +5603,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -5406,7 +5716,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5418,7 +5728,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5431,7 +5741,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -5479,7 +5789,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5491,7 +5801,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5504,7 +5814,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -5524,7 +5834,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5536,7 +5846,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5549,7 +5859,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -5569,7 +5879,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5581,7 +5891,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5594,7 +5904,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -5614,7 +5924,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5626,7 +5936,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5639,7 +5949,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -5675,7 +5985,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5687,7 +5997,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5700,7 +6010,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -5757,7 +6067,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5769,7 +6079,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5782,7 +6092,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -5813,7 +6123,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5825,7 +6135,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5838,7 +6148,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -5909,7 +6219,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5921,7 +6231,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5934,7 +6244,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -6063,7 +6373,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6075,7 +6385,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6088,7 +6398,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -6138,7 +6448,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6150,7 +6460,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6163,7 +6473,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -6191,7 +6501,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6203,7 +6513,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6216,7 +6526,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -6249,7 +6559,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6261,7 +6571,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6274,7 +6584,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -6326,7 +6636,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6338,7 +6648,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6351,7 +6661,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -6397,7 +6707,7 @@ type SetReplicasRequest struct {
 
 func (x *SetReplicasRequest) Reset() {
 	*x = SetReplicasRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6409,7 +6719,7 @@ func (x *SetReplicasRequest) String() string {
 func (*SetReplicasRequest) ProtoMessage() {}
 
 func (x *SetReplicasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6422,7 +6732,7 @@ func (x *SetReplicasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetReplicasRequest.ProtoReflect.Descriptor instead.
 func (*SetReplicasRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SetReplicasRequest) GetReplicas() uint32 {
@@ -6454,7 +6764,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6466,7 +6776,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6479,7 +6789,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 type PlacementResponse struct {
@@ -6507,7 +6817,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6519,7 +6829,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6532,7 +6842,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -6649,7 +6959,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6661,7 +6971,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6674,7 +6984,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6809,7 +7119,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6821,7 +7131,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6834,7 +7144,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6924,7 +7234,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6936,7 +7246,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6949,7 +7259,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6978,7 +7288,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7300,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7313,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -7063,7 +7373,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7075,7 +7385,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7088,7 +7398,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{72}
 }
 
 type RecentResponse struct {
@@ -7106,7 +7416,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7118,7 +7428,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7131,7 +7441,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -7181,7 +7491,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7193,7 +7503,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[69]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7206,7 +7516,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{69}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -7264,7 +7574,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7276,7 +7586,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[70]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7289,7 +7599,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{70}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -7371,7 +7681,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7383,7 +7693,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[71]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7396,7 +7706,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{71}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -7470,7 +7780,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7482,7 +7792,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[72]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7495,7 +7805,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{72}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -7551,7 +7861,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7563,7 +7873,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[73]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7576,7 +7886,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{73}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7895,7 +8205,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\xdc\a\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\"\x90\b\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -7932,7 +8242,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
 	"restore_id\x18\x1c \x01(\x04R\trestoreId\x122\n" +
 	"\tkey_count\x18\x1d \x01(\v2\x15.holdfast.v1.KeyCountR\bkeyCount\x127\n" +
-	"\tkeyspaces\x18\x1e \x01(\v2\x19.holdfast.v1.KeyspaceListR\tkeyspaces\"R\n" +
+	"\tkeyspaces\x18\x1e \x01(\v2\x19.holdfast.v1.KeyspaceListR\tkeyspaces\x122\n" +
+	"\x06digest\x18\x1f \x01(\v2\x1a.holdfast.v1.ReplicaDigestR\x06digest\"R\n" +
 	"\fKeyspaceList\x12,\n" +
 	"\x03all\x18\x01 \x03(\v2\x1a.holdfast.v1.KeyspaceUsageR\x03all\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"\x8d\x02\n" +
@@ -7962,7 +8273,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
-	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xed\x05\n" +
+	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\x9d\x06\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -7988,7 +8299,27 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\x124\n" +
 	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\x124\n" +
 	"\n" +
-	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\"\xa1\x01\n" +
+	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\x12.\n" +
+	"\x05scrub\x18\x16 \x01(\v2\x18.holdfast.v1.ScrubStatusR\x05scrub\"\x0e\n" +
+	"\fScrubRequest\"\x8e\x01\n" +
+	"\vScrubStatus\x12\x1a\n" +
+	"\bfinished\x18\x01 \x01(\x03R\bfinished\x12\x1f\n" +
+	"\vduration_ms\x18\x02 \x01(\x04R\n" +
+	"durationMs\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x16\n" +
+	"\x06damage\x18\x04 \x01(\tR\x06damage\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\"-\n" +
+	"\rDigestRequest\x12\x1c\n" +
+	"\tpartition\x18\x01 \x01(\x04R\tpartition\"g\n" +
+	"\x0eDigestResponse\x12%\n" +
+	"\x04code\x18\x01 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"e\n" +
+	"\rReplicaDigest\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\bR\x04done\x12\x18\n" +
+	"\arecords\x18\x03 \x01(\x04R\arecords\x12\x10\n" +
+	"\x03sum\x18\x04 \x01(\x06R\x03sum\"\xa1\x01\n" +
 	"\bEtcdPort\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
@@ -8338,7 +8669,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04List\x12\x18.holdfast.v1.ListRequest\x1a\x19.holdfast.v1.ListResponse\x121\n" +
 	"\x02Do\x12\x14.holdfast.v1.Request\x1a\x15.holdfast.v1.Response\x12C\n" +
 	"\x06Stream\x12\x19.holdfast.v1.RequestBatch\x1a\x1a.holdfast.v1.ResponseBatch(\x010\x01\x12@\n" +
-	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xb3\x05\n" +
+	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xb4\x06\n" +
 	"\aCluster\x12=\n" +
 	"\x06Status\x12\x1a.holdfast.v1.StatusRequest\x1a\x17.holdfast.v1.NodeStatus\x12V\n" +
 	"\rChangeMembers\x12!.holdfast.v1.ChangeMembersRequest\x1a\".holdfast.v1.ChangeMembersResponse\x12Y\n" +
@@ -8349,7 +8680,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\tPlacement\x12\x1d.holdfast.v1.PlacementRequest\x1a\x1e.holdfast.v1.PlacementResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.holdfast.v1.UpgradeRequest\x1a\x1c.holdfast.v1.UpgradeResponse\x12A\n" +
 	"\x06Recent\x12\x1a.holdfast.v1.RecentRequest\x1a\x1b.holdfast.v1.RecentResponse\x12A\n" +
-	"\x06Access\x12\x1a.holdfast.v1.AccessRequest\x1a\x1b.holdfast.v1.AccessResponse2E\n" +
+	"\x06Access\x12\x1a.holdfast.v1.AccessRequest\x1a\x1b.holdfast.v1.AccessResponse\x12<\n" +
+	"\x05Scrub\x12\x19.holdfast.v1.ScrubRequest\x1a\x18.holdfast.v1.ScrubStatus\x12A\n" +
+	"\x06Digest\x12\x1a.holdfast.v1.DigestRequest\x1a\x1b.holdfast.v1.DigestResponse2E\n" +
 	"\x04Peer\x12=\n" +
 	"\aConnect\x12\x16.holdfast.v1.PeerFrame\x1a\x16.holdfast.v1.PeerFrame(\x010\x01B(Z&github.com/holdfastdb/holdfast/kv/kvpbb\x06proto3"
 
@@ -8367,7 +8700,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 74)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 79)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -8421,38 +8754,43 @@ var (
 		(*DiskUsage)(nil),              // 49: holdfast.v1.DiskUsage
 		(*Member)(nil),                 // 50: holdfast.v1.Member
 		(*NodeStatus)(nil),             // 51: holdfast.v1.NodeStatus
-		(*EtcdPort)(nil),               // 52: holdfast.v1.EtcdPort
-		(*NodeProblem)(nil),            // 53: holdfast.v1.NodeProblem
-		(*Security)(nil),               // 54: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 55: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 56: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 57: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 58: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 59: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 60: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 61: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 62: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 63: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 64: holdfast.v1.Hello
-		(*Run)(nil),                    // 65: holdfast.v1.Run
-		(*Founding)(nil),               // 66: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 67: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 68: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 69: holdfast.v1.ManageNodeResponse
-		(*SetReplicasRequest)(nil),     // 70: holdfast.v1.SetReplicasRequest
-		(*PlacementRequest)(nil),       // 71: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 72: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 73: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 74: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 75: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 76: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 77: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 78: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 79: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 80: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 81: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 82: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 83: holdfast.v1.AccessGrant
+		(*ScrubRequest)(nil),           // 52: holdfast.v1.ScrubRequest
+		(*ScrubStatus)(nil),            // 53: holdfast.v1.ScrubStatus
+		(*DigestRequest)(nil),          // 54: holdfast.v1.DigestRequest
+		(*DigestResponse)(nil),         // 55: holdfast.v1.DigestResponse
+		(*ReplicaDigest)(nil),          // 56: holdfast.v1.ReplicaDigest
+		(*EtcdPort)(nil),               // 57: holdfast.v1.EtcdPort
+		(*NodeProblem)(nil),            // 58: holdfast.v1.NodeProblem
+		(*Security)(nil),               // 59: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 60: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 61: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 62: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 63: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 64: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 65: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 66: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 67: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 68: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 69: holdfast.v1.Hello
+		(*Run)(nil),                    // 70: holdfast.v1.Run
+		(*Founding)(nil),               // 71: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 72: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 73: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 74: holdfast.v1.ManageNodeResponse
+		(*SetReplicasRequest)(nil),     // 75: holdfast.v1.SetReplicasRequest
+		(*PlacementRequest)(nil),       // 76: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 77: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 78: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 79: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 80: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 81: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 82: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 83: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 84: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 85: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 86: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 87: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 88: holdfast.v1.AccessGrant
 	}
 )
 
@@ -8490,77 +8828,84 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	7,  // 30: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
 	48, // 31: holdfast.v1.GroupStatus.key_count:type_name -> holdfast.v1.KeyCount
 	46, // 32: holdfast.v1.GroupStatus.keyspaces:type_name -> holdfast.v1.KeyspaceList
-	47, // 33: holdfast.v1.KeyspaceList.all:type_name -> holdfast.v1.KeyspaceUsage
-	50, // 34: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	45, // 35: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 36: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	54, // 37: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	49, // 38: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
-	53, // 39: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
-	52, // 40: holdfast.v1.NodeStatus.etcd_ports:type_name -> holdfast.v1.EtcdPort
-	56, // 41: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	57, // 42: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	58, // 43: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	59, // 44: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	60, // 45: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 46: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 47: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	65, // 48: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	65, // 49: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	66, // 50: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	64, // 51: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 52: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 53: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 54: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	73, // 55: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	74, // 56: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 57: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	79, // 58: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 59: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 60: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	82, // 61: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	83, // 62: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	33, // 63: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	35, // 64: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	37, // 65: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	39, // 66: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 67: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 68: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	31, // 69: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	23, // 70: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	41, // 71: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	55, // 72: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	62, // 73: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	68, // 74: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	70, // 75: holdfast.v1.Cluster.SetReplicas:input_type -> holdfast.v1.SetReplicasRequest
-	71, // 76: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	75, // 77: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	77, // 78: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	80, // 79: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	67, // 80: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 81: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 82: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 83: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 84: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 85: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 86: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 87: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 88: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	51, // 89: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	61, // 90: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	63, // 91: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	69, // 92: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	69, // 93: holdfast.v1.Cluster.SetReplicas:output_type -> holdfast.v1.ManageNodeResponse
-	72, // 94: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	76, // 95: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	78, // 96: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	81, // 97: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	67, // 98: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	81, // [81:99] is the sub-list for method output_type
-	63, // [63:81] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	56, // 33: holdfast.v1.GroupStatus.digest:type_name -> holdfast.v1.ReplicaDigest
+	47, // 34: holdfast.v1.KeyspaceList.all:type_name -> holdfast.v1.KeyspaceUsage
+	50, // 35: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	45, // 36: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 37: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	59, // 38: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	49, // 39: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
+	58, // 40: holdfast.v1.NodeStatus.problems:type_name -> holdfast.v1.NodeProblem
+	57, // 41: holdfast.v1.NodeStatus.etcd_ports:type_name -> holdfast.v1.EtcdPort
+	53, // 42: holdfast.v1.NodeStatus.scrub:type_name -> holdfast.v1.ScrubStatus
+	0,  // 43: holdfast.v1.DigestResponse.code:type_name -> holdfast.v1.Code
+	61, // 44: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	62, // 45: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	63, // 46: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	64, // 47: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	65, // 48: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 49: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 50: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	70, // 51: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	70, // 52: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	71, // 53: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	69, // 54: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 55: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 56: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 57: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	78, // 58: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	79, // 59: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 60: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	84, // 61: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 62: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 63: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	87, // 64: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	88, // 65: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 66: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 67: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 68: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 69: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 70: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 71: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 72: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 73: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 74: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	60, // 75: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	67, // 76: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	73, // 77: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	75, // 78: holdfast.v1.Cluster.SetReplicas:input_type -> holdfast.v1.SetReplicasRequest
+	76, // 79: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	80, // 80: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	82, // 81: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	85, // 82: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	52, // 83: holdfast.v1.Cluster.Scrub:input_type -> holdfast.v1.ScrubRequest
+	54, // 84: holdfast.v1.Cluster.Digest:input_type -> holdfast.v1.DigestRequest
+	72, // 85: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 86: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 87: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 88: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 89: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 90: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 91: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 92: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 93: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	51, // 94: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	66, // 95: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	68, // 96: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	74, // 97: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	74, // 98: holdfast.v1.Cluster.SetReplicas:output_type -> holdfast.v1.ManageNodeResponse
+	77, // 99: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	81, // 100: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	83, // 101: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	86, // 102: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	53, // 103: holdfast.v1.Cluster.Scrub:output_type -> holdfast.v1.ScrubStatus
+	55, // 104: holdfast.v1.Cluster.Digest:output_type -> holdfast.v1.DigestResponse
+	72, // 105: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	86, // [86:106] is the sub-list for method output_type
+	66, // [66:86] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -8569,7 +8914,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		return
 	}
 	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[45].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[50].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -8582,7 +8927,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   74,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

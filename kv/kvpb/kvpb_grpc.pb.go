@@ -455,6 +455,8 @@ const (
 	Cluster_Upgrade_FullMethodName        = "/holdfast.v1.Cluster/Upgrade"
 	Cluster_Recent_FullMethodName         = "/holdfast.v1.Cluster/Recent"
 	Cluster_Access_FullMethodName         = "/holdfast.v1.Cluster/Access"
+	Cluster_Scrub_FullMethodName          = "/holdfast.v1.Cluster/Scrub"
+	Cluster_Digest_FullMethodName         = "/holdfast.v1.Cluster/Digest"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -490,6 +492,13 @@ type ClusterClient interface {
 	// Access lists or changes the users and their permissions in a secure, sharded cluster. It is
 	// idempotent, and returns when the change is recorded.
 	Access(ctx context.Context, in *AccessRequest, opts ...grpc.CallOption) (*AccessResponse, error)
+	// Scrub makes the node verify the checksums of its log and its engine, and returns when a pass
+	// that began after the call has ended. Nodes of older versions do not implement it.
+	Scrub(ctx context.Context, in *ScrubRequest, opts ...grpc.CallOption) (*ScrubStatus, error)
+	// Digest asks the leader of a partition to have all replicas compute a checksum of their contents
+	// at one log index. It returns at once, and GroupStatus.digest shows the results. Nodes of older
+	// versions do not implement it.
+	Digest(ctx context.Context, in *DigestRequest, opts ...grpc.CallOption) (*DigestResponse, error)
 }
 
 type clusterClient struct {
@@ -590,6 +599,26 @@ func (c *clusterClient) Access(ctx context.Context, in *AccessRequest, opts ...g
 	return out, nil
 }
 
+func (c *clusterClient) Scrub(ctx context.Context, in *ScrubRequest, opts ...grpc.CallOption) (*ScrubStatus, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ScrubStatus)
+	err := c.cc.Invoke(ctx, Cluster_Scrub_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) Digest(ctx context.Context, in *DigestRequest, opts ...grpc.CallOption) (*DigestResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DigestResponse)
+	err := c.cc.Invoke(ctx, Cluster_Digest_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -623,6 +652,13 @@ type ClusterServer interface {
 	// Access lists or changes the users and their permissions in a secure, sharded cluster. It is
 	// idempotent, and returns when the change is recorded.
 	Access(context.Context, *AccessRequest) (*AccessResponse, error)
+	// Scrub makes the node verify the checksums of its log and its engine, and returns when a pass
+	// that began after the call has ended. Nodes of older versions do not implement it.
+	Scrub(context.Context, *ScrubRequest) (*ScrubStatus, error)
+	// Digest asks the leader of a partition to have all replicas compute a checksum of their contents
+	// at one log index. It returns at once, and GroupStatus.digest shows the results. Nodes of older
+	// versions do not implement it.
+	Digest(context.Context, *DigestRequest) (*DigestResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -667,6 +703,14 @@ func (UnimplementedClusterServer) Recent(context.Context, *RecentRequest) (*Rece
 
 func (UnimplementedClusterServer) Access(context.Context, *AccessRequest) (*AccessResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Access not implemented")
+}
+
+func (UnimplementedClusterServer) Scrub(context.Context, *ScrubRequest) (*ScrubStatus, error) {
+	return nil, status.Error(codes.Unimplemented, "method Scrub not implemented")
+}
+
+func (UnimplementedClusterServer) Digest(context.Context, *DigestRequest) (*DigestResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Digest not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -851,6 +895,42 @@ func _Cluster_Access_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_Scrub_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ScrubRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Scrub(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Scrub_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Scrub(ctx, req.(*ScrubRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_Digest_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DigestRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Digest(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Digest_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Digest(ctx, req.(*DigestRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -893,6 +973,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Access",
 			Handler:    _Cluster_Access_Handler,
+		},
+		{
+			MethodName: "Scrub",
+			Handler:    _Cluster_Scrub_Handler,
+		},
+		{
+			MethodName: "Digest",
+			Handler:    _Cluster_Digest_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
