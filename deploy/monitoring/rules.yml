@@ -78,8 +78,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is full, or will be within 4 hours"
           description: >-
-            A node that is short of space rejects writes that add data. Free some, enlarge the disk, or
-            add a node, which takes over a share of the data.
+            A node that is short of space counts as failed. Free some, enlarge the disk, or add a node,
+            which takes over a share of the data.
 
       - alert: HoldfastNodeFull
         expr: holdfast_node_problem{state="full"} == 1
@@ -88,8 +88,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has less free disk space than its reserve"
           description: >-
-            Its partitions reject writes that add data, until there is room. Enlarge the disk, or add a
-            node. `holdfast keyspace list` shows whether one keyspace takes the space.
+            It counts as failed: partitions reject writes that add data unless a majority of their nodes
+            has room. Enlarge the disk, or add a node. `holdfast keyspace list` shows whether one
+            keyspace takes the space.
 
       - alert: HoldfastKeyspaceFull
         expr: max by (job, keyspace) (holdfast_keyspace_full) == 1

@@ -125,10 +125,10 @@ func (m *Monitor) MuchFaster(id env.NodeID) bool {
 	return m.slow && p != nil && p.delay < own/fasterBy
 }
 
-// MuchSlower reports whether a peer is known to be much slower than this node, stalled, or out of
-// disk space.
+// MuchSlower reports whether a peer is known to be much slower than this node, stalled, or shorter
+// of disk space.
 func (m *Monitor) MuchSlower(id env.NodeID) bool {
-	if m.Space.of(id) == Exhausted {
+	if shortage := m.Space.of(id); shortage == Exhausted || shortage > m.Space.Own() {
 		return true
 	}
 	p := m.peer(id)

@@ -39,6 +39,9 @@ const (
 	// enough for a restart of its node.
 	announceEvery = 500 * time.Millisecond
 	shortageLasts = 10 * time.Second
+	// While any node is short, the others announce that they have room. That is believed for
+	// roomLasts, so that a node that is down does not count as a replacement for the full one.
+	roomLasts = 3 * time.Second
 	// settleFor is how long a measurement must last to count, unless it is urgent. Files come and go
 	// while the engine compacts.
 	settleFor = time.Second
@@ -49,16 +52,21 @@ const (
 // Space knows which nodes are short of disk space, and decides what may still be written. The zero
 // value knows of no shortage.
 type Space struct {
-	// Exhausted is set while that is the shortage of this node. Each turn of a replica reads it.
-	Exhausted bool
+	// Short is set while this node has a shortage. Each turn of a replica reads it.
+	Short bool
 
 	self          env.NodeID
+	now           env.Instant
+	measured      bool
 	free, reserve uint64
 	// confirmed is when a measurement last agreed with the shortage of this node.
 	confirmed  env.Instant
 	announceAt env.Instant
-	// short has the nodes with a shortage, including this one.
-	short []shortNode
+	// short has the nodes with a shortage, including this one. It has had some since shortSince.
+	short      []shortNode
+	shortSince env.Instant
+	// heard has the time of each node's last announcement, while any node is short.
+	heard map[env.NodeID]env.Instant
 }
 
 type shortNode struct {
@@ -70,6 +78,8 @@ type shortNode struct {
 // Measured records the free bytes of this node, and reports whether Own is to be sent to all nodes.
 func (s *Space) Measured(now env.Instant, self env.NodeID, free, reserve uint64) (announce bool) {
 	s.self = self
+	s.now = now
+	s.measured = true
 	s.free = free
 	s.reserve = reserve
 	before := s.Own()
@@ -83,8 +93,8 @@ func (s *Space) Measured(now env.Instant, self env.NodeID, free, reserve uint64)
 		measured = before
 	}
 	s.set(self, measured, env.Never)
-	s.Exhausted = measured == Exhausted
-	if measured == before && (measured == NoShortage || now < s.announceAt) {
+	s.Short = measured != NoShortage
+	if measured == before && (!s.AnyShort() || now < s.announceAt) {
 		return false
 	}
 	s.announceAt = now.Add(announceEvery)
@@ -111,12 +121,26 @@ func (s *Space) resumeAt() uint64 { return s.reserve + s.reserve/8 }
 // free what it can, or else the next few writes would stop a cluster that has just resumed.
 func (s *Space) Tight() bool { return s.Own() != NoShortage || s.free < s.resumeAt() }
 
+// Room returns how many more bytes this node can store without becoming Tight. known is false if
+// its disk is not measured.
+func (s *Space) Room() (bytes uint64, known bool) {
+	return s.free - min(s.free, s.resumeAt()), s.measured
+}
+
 // Receive records the announcement of another node.
 func (s *Space) Receive(now env.Instant, from env.NodeID, shortage Shortage) {
+	s.now = now
 	s.set(from, shortage, now.Add(shortageLasts))
+	if s.AnyShort() {
+		s.heard[from] = now
+	}
 }
 
 func (s *Space) set(id env.NodeID, shortage Shortage, until env.Instant) {
+	if !s.AnyShort() && shortage != NoShortage {
+		s.shortSince = s.now
+		s.heard = map[env.NodeID]env.Instant{}
+	}
 	s.short = slices.DeleteFunc(s.short, func(n shortNode) bool { return n.id == id })
 	if shortage != NoShortage {
 		s.short = append(s.short, shortNode{id, shortage, until})
@@ -125,6 +149,7 @@ func (s *Space) set(id env.NodeID, shortage Shortage, until env.Instant) {
 
 // forgetSilent drops old announcements, so that a node that is down stops no writes.
 func (s *Space) forgetSilent(now env.Instant) {
+	s.now = now
 	s.short = slices.DeleteFunc(s.short, func(n shortNode) bool { return n.until <= now })
 }
 
@@ -150,7 +175,10 @@ func (s *Space) AnyShort() bool { return len(s.short) > 0 }
 // Blocker returns the node because of which a group with these voters rejects a write, or 0 if the
 // group accepts it (HEALTH-5).
 func (s *Space) Blocker(growth Growth, voters []env.NodeID) (worst env.NodeID) {
-	if growth == NoGrowth || growth == SmallGrowth && s.majorityHasMargin(voters) {
+	if growth == NoGrowth || !s.AnyShort() || majority(voters, s.hasRoom) {
+		return 0
+	}
+	if growth == SmallGrowth && majority(voters, s.hasMargin) {
 		return 0
 	}
 	for _, id := range voters {
@@ -161,15 +189,47 @@ func (s *Space) Blocker(growth Growth, voters []env.NodeID) (worst env.NodeID) {
 	return worst
 }
 
-// Withdraws reports whether this node leaves a group to its other voters (HEALTH-6).
-func (s *Space) Withdraws(voters []env.NodeID) bool {
-	return s.Exhausted && s.majorityHasMargin(voters)
+// Withdraws reports whether a node leaves a group to its other voters (HEALTH-6).
+//
+// A node that is merely Low stays. If the store's own data fills all disks, the nodes pass their
+// reserves at slightly different times, and each of them needs the deletions that follow.
+func (s *Space) Withdraws(id env.NodeID, voters []env.NodeID) bool {
+	switch {
+	case s.of(id) == Exhausted:
+		return majority(voters, s.hasMargin)
+	case s.of(id) == Critical:
+		return majority(voters, s.hasRoom)
+	case id == s.self && s.free < s.reserve/2:
+		// The others may write the rest of the reserve before this measurement has settled.
+		return majority(voters, s.hasRoom)
+	}
+	return false
 }
 
-func (s *Space) majorityHasMargin(voters []env.NodeID) bool {
+// TakesSnapshot reports whether this node stores another chunk of a Raft snapshot for a group
+// (HEALTH-6). Even a replica that has withdrawn tries, since the snapshot may be much smaller than
+// the data that it replaces. If the snapshot does not fit, its chunks are deleted again.
+func (s *Space) TakesSnapshot(voters []env.NodeID) bool {
+	if s.Withdraws(s.self, voters) {
+		return s.free >= s.reserve/4
+	}
+	return s.Own() != Exhausted
+}
+
+// hasRoom reports whether a node is known to be running, and to have its whole reserve. It must
+// only be asked while AnyShort.
+func (s *Space) hasRoom(id env.NodeID) bool {
+	heard := max(s.heard[id], s.shortSince) // A node needs a moment to learn of the shortage.
+	return s.of(id) == NoShortage && (id == s.self || s.now.Sub(heard) < roomLasts)
+}
+
+// hasMargin reports whether a node has half of its reserve, as far as is known.
+func (s *Space) hasMargin(id env.NodeID) bool { return s.of(id) < Critical }
+
+func majority(voters []env.NodeID, counts func(env.NodeID) bool) bool {
 	count := 0
 	for _, id := range voters {
-		if s.of(id) < Critical {
+		if counts(id) {
 			count++
 		}
 	}
@@ -178,5 +238,6 @@ func (s *Space) majorityHasMargin(voters []env.NodeID) bool {
 
 func (s *Space) problem() *kvpb.NodeProblem {
 	needed := (s.resumeAt() + 1<<20 - 1) >> 20
-	return DiskFull.Problem("the disk has %d MiB left, and writes that add data are rejected until it has %d MiB", s.free>>20, needed)
+	return DiskFull.Problem("the disk has room for %d MiB, and until it has %d MiB, writes that add data need a majority of other nodes",
+		s.free>>20, needed)
 }

@@ -36,7 +36,7 @@ func (n *Node) listComponents() []component {
 		{beforeGroups: c.Operator.Turn, stop: c.Operator.Stop},
 		{kinds: kinds{envelope.KindAlive}, receive: n.liveness.receive, beforeGroups: n.liveness.turn},
 		{
-			kinds:   kinds{envelope.KindReport, envelope.KindReportResponse, envelope.KindComplaint, envelope.KindPing, envelope.KindPong},
+			kinds:   kinds{envelope.KindReport, envelope.KindReportResponse, envelope.KindComplaint, envelope.KindRoom, envelope.KindPing, envelope.KindPong},
 			receive: c.Agent.Receive, beforeGroups: c.Agent.Turn,
 		},
 		{beforeGroups: c.Driver.Turn},

@@ -5,6 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/wal"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 // The functions in this file pass messages to replicas. Each returns false if the message is
@@ -20,8 +21,10 @@ func (n *Node) receiveRaft(now env.Instant, from env.NodeID, payload []byte) boo
 		n.control.Rejoiner.CorrectStore(now, from, &m)
 		return false
 	}
-	if n.disk.space.Exhausted && len(m.Entries) > 0 && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
-		return true // The leader sends the entries again, as if they were lost (HEALTH-6).
+	if m.Type == raft.MsgAppend && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
+		// The leader takes the append for lost (HEALTH-6). A response to an empty one would make it
+		// send its whole window of entries again.
+		return true
 	}
 	if r.Raft().Quiescent() {
 		n.liveness.wakeIfSilent(now, n.groups.get(m.Group))
@@ -62,12 +65,12 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 	if env.NodeID(m.Chunk.From.Node()) != from {
 		return false
 	}
-	if n.disk.space.Exhausted {
-		return true // The sender tries again later (HEALTH-6).
-	}
 	r := n.life.recipient(from, m.Chunk.Group, m.Chunk.To, m.Chunk.Join)
 	if r == nil {
 		return false
+	}
+	if space := n.disk.space; space.Short && !space.TakesSnapshot(r.Membership().VoterNodes()) {
+		return true // The sender tries again later (HEALTH-6).
 	}
 	n.groups.Use(r).SnapshotReceiver().Chunk(now, &m.Chunk)
 	return true

@@ -88,16 +88,17 @@ func (d *DiskSpace) Measured(m DiskMeasurement) {
 		return
 	}
 	now := d.host.Now()
-	wasExhausted := d.space.Exhausted
+	wasShort := d.space.Short
 	if d.space.Measured(now, d.id, m.Free, m.Reserve) {
 		d.announce()
-		if wasExhausted || d.space.Exhausted {
+		if wasShort || d.space.Short {
 			d.touchAll() // Idle replicas must withdraw and return too.
 		}
 	}
 	oldest, newest := d.flush.log.Segments()
 	wanted := d.mostlyDeleted(now, newest, m) || d.space.Tight()
-	if wanted && oldest < newest && now >= d.nextTrim {
+	fits := m.Free > 0 // A flush that finds no room stops the node.
+	if wanted && fits && oldest < newest && now >= d.nextTrim {
 		d.nextTrim = now.Add(trimEvery)
 		d.flush.trim = true
 	}
@@ -140,7 +141,7 @@ func (d *DiskSpace) receive(now env.Instant, from env.NodeID, payload []byte) bo
 }
 
 // Short reports whether this node is short of space.
-func (d *DiskSpace) Short() bool { return d.space.Own() != health.NoShortage }
+func (d *DiskSpace) Short() bool { return d.space.Short }
 
 // AnyShort reports whether any node is known to be short of space.
 func (d *DiskSpace) AnyShort() bool { return d.space.AnyShort() }

@@ -45,6 +45,9 @@ type contact struct {
 	obstacle         Obstacle
 	disabled         env.Instant
 	expired, givenUp bool
+	// room is the last Room.Bytes, if roomKnown is set.
+	room      uint64
+	roomKnown bool
 	// condition is what the last event said about the node.
 	condition condition
 }
@@ -145,6 +148,9 @@ type nodeStatus struct {
 	obstacle                                 Obstacle
 	// load is the load in the node's last report.
 	load int
+	// room is the last Room.Bytes, if roomKnown is set.
+	room      uint64
+	roomKnown bool
 }
 
 // live reports whether the node is in the table and not dead.
@@ -182,6 +188,8 @@ func (d *Driver) status(now env.Instant, n *Node) nodeStatus {
 	st.reports = x.reported && now.Sub(x.heard) < suspectAfter*d.cfg.ReportEvery
 	st.recent = st.reports && !x.report.Outdated && !st.dead && !x.obstacle.disables()
 	st.answers, st.load = d.silence(now, x) < suspectAfter*d.cfg.ReportEvery, x.report.Load
+	st.room = x.room
+	st.roomKnown = x.roomKnown
 	st.eligible = st.recent && n.State == Up && !st.onProbation && x.obstacle == NoObstacle
 	return st
 }

@@ -107,4 +107,7 @@
 //	         draining, no step puts a majority into one zone if the old target and the goal do not.
 //	PLACE-15 A request for another number of replicas takes effect only if the number has not
 //	         changed since the operator saw it. Repairs go before the moves that it causes.
+//	PLACE-16 A node gets a replica only if its Room suffices for that and for the copies in
+//	         progress. Otherwise the replica stays where it is or, if it cannot, goes to a node
+//	         with room.
 package placement

@@ -61,7 +61,8 @@ func (d *Driver) goalOf(b *observation, p *Partition) []uint64 {
 	if d.goal.rows == nil {
 		return nil
 	}
-	return b.keep(p, d.leaders.led(d.goal.rows[p.Group-1]), b.s.Cluster.Replicas, b.s.Cluster.Replicas)
+	goal := b.fit(p, d.leaders.led(d.goal.rows[p.Group-1]))
+	return b.keep(p, goal, b.s.Cluster.Replicas, b.s.Cluster.Replicas)
 }
 
 // keep adds the current holders that have no replacement: first draining nodes, while there are

@@ -113,6 +113,7 @@ func (d *Driver) retarget(b *observation) Txn {
 			break
 		}
 		if nodes := m.start(b, x); nodes != nil {
+			b.expectCopies(x.p, without(nodes, x.p.Replicas))
 			c := planner{b: b, p: x.p}
 			t.putPartition(x.p.with(nodes), c.note(nodes, x.why))
 		}

@@ -13,8 +13,8 @@ type Obstacle uint8
 const (
 	// NoObstacle means that none is known.
 	NoObstacle Obstacle = iota
-	// Full means that the node's disk is full. Its replicas stay, because moving them could fill the
-	// disks of the other nodes too.
+	// Full means that the node is short of disk space. Its replicas stay, because moving them could
+	// fill the disks of the other nodes too.
 	Full
 	// Stalled means that the node's disk hangs.
 	Stalled

@@ -160,7 +160,10 @@ func (c *planner) crowds(nodes []uint64) bool {
 // has a voter, so that nothing is copied to it.
 func (c *planner) mayAdd(id uint64) bool {
 	x := c.b.nodes[id]
-	return x.eligible || x.recent && x.State == Draining && slices.Contains(c.voters, id)
+	if slices.Contains(c.voters, id) {
+		return x.eligible || x.recent && x.State == Draining
+	}
+	return x.eligible && c.b.hasRoom(id, c.p)
 }
 
 // exchange replaces nodes one by one, as long as the group tolerates the loss of all new and all

@@ -164,6 +164,8 @@ type observation struct {
 	now   env.Instant
 	s     *State
 	nodes map[uint64]nodeStatus
+	// incoming has the bytes that are being copied to each node. It is nil until hasRoom needs it.
+	incoming map[uint64]uint64
 }
 
 func (d *Driver) observe(now env.Instant, s *State) *observation {

@@ -199,7 +199,7 @@ func (c *Compactor) followerPin() (index uint64, ok bool) {
 	index, ok = c.snapshots.pin()
 	for _, p := range c.raft.Status().Peers {
 		needsSnapshot := p.NeedsSnapshot || p.Match+1 < c.raft.FirstIndex()
-		if needsSnapshot || p.SinceHeard >= c.electionTimeout {
+		if needsSnapshot || p.SinceHeard >= c.electionTimeout || c.withdraws(p.ID) {
 			continue
 		}
 		if !ok || p.Match < index {

@@ -26,6 +26,8 @@ type Membership struct {
 	lagging laggingVoter
 	// detourAt is the earliest time at which another voter is asked to bring it up to date.
 	detourAt env.Instant
+	// leftInTerm is the last term in which a full disk made this leader begin a transfer.
+	leftInTerm uint64
 }
 
 // ChangeKind is the type of a Change.

@@ -71,6 +71,10 @@ func (r *Replica) Read(rd Reader) {
 // ReadHere serves a linearizable read on any replica. A follower requests the read index from its
 // leader (mutant READ-10).
 func (r *Replica) ReadHere(rd Reader) {
+	if !r.stopped && r.raft.Role() != raft.Leader && r.membership.Withdrawn() {
+		rd.ReadDropped(NotLeader) // The entries up to its read index would not arrive.
+		return
+	}
 	if r.admit(rd) {
 		r.reads.fresh = append(r.reads.fresh, rd)
 	}

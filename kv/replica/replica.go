@@ -255,6 +255,7 @@ func (r *Replica) Turn(now env.Instant) {
 	if r.stopped {
 		return
 	}
+	r.membership.leaveIfWithdrawn(now)
 	r.membership.turn(now)
 	if r.lockWait.any() {
 		r.lockWait.expire(now)
@@ -286,7 +287,7 @@ func (r *Replica) Turn(now env.Instant) {
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
-	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.health.Space.Exhausted && r.membership.Withdrawn())
+	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead())
 	r.raft.SetWriteLatency(r.health.WriteLatency(now))
 }
 

@@ -129,7 +129,7 @@ func (s *SnapshotSender) sweep() {
 // pin implements logPinner: a follower needs the entries after the snapshot that it is receiving.
 func (s *SnapshotSender) pin() (index uint64, ok bool) {
 	for _, o := range s.outgoing {
-		if !o.streaming() {
+		if !o.streaming() || s.withdraws(o.to) {
 			continue
 		}
 		if at := o.stream.Task().Mark.Index; !ok || at < index {

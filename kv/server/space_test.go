@@ -279,10 +279,9 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 		runInVirtualTime(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			sizes := []int64{smallDisk, smallDisk, smallDisk}
-			oneSmall := seed%2 == 1
-			if oneSmall {
-				sizes = []int64{4 * smallDisk, 4 * smallDisk, 4 * smallDisk}
-				sizes[random.IntN(len(sizes))] = smallDisk
+			oneLarge := seed%2 == 1
+			if oneLarge {
+				sizes[random.IntN(len(sizes))] = 4 * smallDisk
 			}
 			d := onSmallDisks(t, seed, []int{4, 4, 0}[seed%3], sizes...)
 			stop := d.coordinate()
@@ -311,7 +310,7 @@ func TestFullDisksOnlyStopGrowth(t *testing.T) {
 			d.fill()
 			stop()
 
-			if !oneSmall {
+			if !oneLarge {
 				for _, id := range sortedIDs(d.members) {
 					d.restartWithoutSpace(id)
 				}
@@ -374,7 +373,7 @@ func TestANodeWithoutSpaceWaitsForRoom(t *testing.T) {
 		d := onSmallDisks(t, 1, 4, smallDisk, smallDisk, smallDisk)
 		d.disks[3].SetCapacity(d.disks[3].Used() + 200<<10)
 		time.Sleep(time.Second)
-		require.False(t, d.write("client", 1))
+		require.True(t, d.write("client", 1))
 		for range 20 {
 			etcdPut(t, d.small, &etcdpb.PutRequest{Key: []byte("key"), Value: d.value(40 << 10)})
 		}
@@ -382,7 +381,7 @@ func TestANodeWithoutSpaceWaitsForRoom(t *testing.T) {
 		require.True(t, d.anyFull())
 
 		d.kill(3)
-		d.withinAMinute("a node that is down stops no writes", func() bool { return d.write("client", 1) })
+		require.True(t, d.write("client", 1))
 		d.disks[3].SetCapacity(smallDisk)
 		d.start(3, false)
 		d.kill(2)
@@ -434,8 +433,8 @@ func TestOverwritesOfOneKeyLeaveTheMarginToOthers(t *testing.T) {
 	})
 }
 
-// Goal: a keyspace has the alarm exactly while it cannot grow. Method: each of four nodes is short
-// of space in turn, and one of them has no replica.
+// Goal: a keyspace has the alarm exactly while it cannot grow. Method: one of four nodes has no
+// replica, and each node is short of space in turn, together with the next one.
 func TestTheAlarmFollowsTheDisksOfTheReplicas(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		d := onSmallDisks(t, 1, 4, smallDisk, smallDisk, smallDisk, smallDisk)
@@ -448,17 +447,22 @@ func TestTheAlarmFollowsTheDisksOfTheReplicas(t *testing.T) {
 		time.Sleep(3 * time.Second) // The ballast and the files of the engine reach their sizes.
 		alarms := 0
 		for _, id := range sortedIDs(d.members) {
-			d.disks[id].SetCapacity(d.disks[id].Used() + smallDisk/8)
-			d.withinAMinute("the disk is full", d.anyFull)
+			pair := []*memfs.Disk{d.disks[id], d.disks[id%4+1]}
+			for _, disk := range pair {
+				disk.SetCapacity(disk.Used() + smallDisk*3/16)
+			}
+			d.withinAMinute("the disks are full", d.anyFull)
 			refused := !d.write("etcd", 1)
 			require.Equal(t, refused, hasAlarm(d.big))
 			require.False(t, hasAlarm(d.small))
 			if refused {
 				alarms++
 			}
-			d.disks[id].SetCapacity(smallDisk)
-			d.withinAMinute("the disk has room", func() bool { return !d.anyFull() })
+			for _, disk := range pair {
+				disk.SetCapacity(smallDisk)
+			}
+			d.withinAMinute("the disks have room", func() bool { return !d.anyFull() })
 		}
-		require.Equal(t, 3, alarms)
+		require.Equal(t, 2, alarms)
 	})
 }

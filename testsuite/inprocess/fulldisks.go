@@ -23,6 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // OracleSpace requires that full disks and quotas reject the writes that docs/disk-space.md and
@@ -63,7 +64,7 @@ func (d fullDisks) leaveFree(bytes uint64) {
 }
 
 func (d fullDisks) play(ctx context.Context) error {
-	if err := d.fillOne(ctx); err != nil {
+	if err := d.fillSome(ctx); err != nil {
 		return err
 	}
 	critical := d.random.IntN(2) == 0
@@ -93,13 +94,18 @@ func (d fullDisks) play(ctx context.Context) error {
 	return d.requireAlarm(ctx, false)
 }
 
-// fillOne requires that a single full disk stops the puts to the partitions of its node, and to no
-// others, whichever partition coordinates them. Other nodes learn of the shortage and of moved
-// replicas by messages, so each result only has to be right eventually.
-func (d fullDisks) fillOne(ctx context.Context) error {
+// fillSome fills one or two disks. It requires that they stop the puts to the partitions that have
+// no majority without them, and to no others, whichever partition coordinates them. Other nodes
+// learn of the shortage and of moved replicas by messages, so each result only has to be right
+// eventually.
+func (d fullDisks) fillSome(ctx context.Context) error {
 	const transactions = 12
-	n := d.anyNode()
-	n.Disk.ReportUsage(lowSpace, roomyDisk)
+	var full []uint64
+	for range 2 {
+		n := d.anyNode()
+		n.Disk.ReportUsage(plan.Pick[uint64](d.random, lowSpace, criticalSpace), roomyDisk)
+		full = append(full, uint64(n.Number))
+	}
 	for i := range transactions {
 		key := fmt.Sprint("full/one/", i)
 		erase := client.Item{Kind: client.KindDelete, Key: fmt.Append(nil, "full/absent/", i)}
@@ -107,8 +113,8 @@ func (d fullDisks) fillOne(ctx context.Context) error {
 		write := d.batch(erase, erase, client.Item{Kind: client.KindPut, Key: []byte(key)})
 		err := persist(ctx, func(ctx context.Context) error {
 			fits, err := write.fits(ctx)
-			if voters := d.votersOf(key); err == nil && n.Server() != nil && fits == slices.Contains(voters, uint64(n.Number)) {
-				return fmt.Errorf("only %v is full, and a put to a partition with the voters %v was accepted: %t", n, voters, fits)
+			if voters := d.votersOf(key); err == nil && fits != d.canGrow(voters, full) {
+				return fmt.Errorf("the nodes %v are full, and a put to a partition with the voters %v was accepted: %t", full, voters, fits)
 			}
 			return err
 		})
@@ -118,6 +124,21 @@ func (d fullDisks) fillOne(ctx context.Context) error {
 		d.run.Count("writes beside one full disk checked", 1)
 	}
 	return nil
+}
+
+// canGrow reports whether a running majority of the voters has room, or no running voter is full.
+func (d fullDisks) canGrow(voters, full []uint64) bool {
+	var running, roomy int
+	for _, id := range voters {
+		if d.run.Cluster.Node(int(id)).Server() == nil {
+			continue
+		}
+		running++
+		if !slices.Contains(full, id) {
+			roomy++
+		}
+	}
+	return roomy > len(voters)/2 || roomy == running
 }
 
 // spaceWrite is a write with the class that the manual gives it.

@@ -37,6 +37,13 @@ func (d *Driver) handleComplaint(now env.Instant, from env.NodeID, c *placement.
 	}
 }
 
+// handleRoom passes the room on a node's disk to the planner.
+func (d *Driver) handleRoom(from env.NodeID, room placement.Room) {
+	if d.active() {
+		d.planner.HandleRoom(uint64(from), room)
+	}
+}
+
 // admit adds a reporting node to the cluster, or records its new address. It returns why the node
 // is rejected, or "".
 func (d *Driver) admit(now env.Instant, r *envelope.Report) (rejection string) {

@@ -70,8 +70,8 @@ func (a *Agent) NewTerm(r *replica.Replica) {
 	}
 }
 
-// Receive processes a report, the response to one, a complaint or a ping. It returns false if it
-// drops the payload.
+// Receive processes a report, the response to one, a complaint, a node's room or a ping. It returns
+// false if it drops the payload.
 func (a *Agent) Receive(now env.Instant, from env.NodeID, payload []byte) bool {
 	m, err := envelope.Decode(payload)
 	if err != nil || !a.cfg.sharded() {
@@ -84,6 +84,8 @@ func (a *Agent) Receive(now env.Instant, from env.NodeID, payload []byte) bool {
 		a.receiveResponse(now, from, &m.Response)
 	case envelope.KindComplaint:
 		a.driver.handleComplaint(now, from, &m.Complaint)
+	case envelope.KindRoom:
+		a.driver.handleRoom(from, m.Room)
 	default:
 		a.complaints.receivePing(from, m.Kind == envelope.KindPong)
 	}

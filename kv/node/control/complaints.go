@@ -70,7 +70,7 @@ func (c *complaints) ownObstacle() placement.Obstacle {
 	switch {
 	case c.monitor.Stalled():
 		obstacle = placement.Stalled
-	case c.monitor.Space.Exhausted:
+	case c.monitor.Space.Short:
 		obstacle = placement.Full
 	default:
 		c.ownFor = 0

@@ -21,6 +21,8 @@ func (a *Agent) report(now env.Instant) {
 		dir.driverNode = 0
 	}
 	r := a.ownReport()
+	bytes, measured := a.complaints.monitor.Space.Room()
+	room := placement.Room{Store: a.cfg.Store, Bytes: bytes}
 	a.reported, a.nextReport, a.hasNews = now, a.nextMeasurement, false
 	if meta := a.replicas.Replica(placement.MetaGroup); meta != nil {
 		if meta.Raft().Role() == raft.Leader {
@@ -28,6 +30,9 @@ func (a *Agent) report(now env.Instant) {
 			resp := a.driver.handleReport(now, &r)
 			if complaint != nil {
 				a.driver.handleComplaint(now, a.cfg.ID, complaint)
+			}
+			if measured {
+				a.driver.handleRoom(a.cfg.ID, room)
 			}
 			a.noteLeaders(resp.Leaders)
 			for _, g := range resp.Gone {
@@ -54,6 +59,9 @@ func (a *Agent) report(now env.Instant) {
 		a.host.Send(to, env.ChannelControl, envelope.AppendReport(nil, &r))
 		if complaint != nil {
 			a.host.Send(to, env.ChannelControl, envelope.AppendComplaint(nil, complaint))
+		}
+		if measured {
+			a.host.Send(to, env.ChannelControl, envelope.AppendRoom(nil, room))
 		}
 	}
 }

@@ -31,3 +31,8 @@ func AppendPing(dst []byte, response bool) []byte {
 	}
 	return appendHeader(dst, KindPing)
 }
+
+// AppendRoom appends a payload of KindRoom.
+func AppendRoom(dst []byte, r placement.Room) []byte {
+	return appendNumbers(dst, KindRoom, r.Store, r.Bytes)
+}

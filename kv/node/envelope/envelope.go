@@ -58,8 +58,10 @@ const (
 	// KindPing asks for a KindPong. Neither has any contents, and older versions drop both.
 	KindPing Kind = 16
 	KindPong Kind = 17
+	// KindRoom carries a placement.Room to the placement driver. Older versions drop it.
+	KindRoom Kind = 18
 	// KindUsersCheck carries a UsersCheck, from feature level 10 on.
-	KindUsersCheck Kind = 18
+	KindUsersCheck Kind = 20
 )
 
 // Limits of the lists and strings in a message.
@@ -209,6 +211,7 @@ type Message struct {
 	Probe     health.Probe
 	Shortage  health.Shortage
 	Complaint placement.Complaint
+	Room      placement.Room
 	// UsersCheck is a question or an answer.
 	UsersCheck UsersCheck
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
@@ -263,6 +266,8 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Shortage = health.Shortage(r.Upto(uint64(health.Exhausted)))
 	case KindComplaint:
 		m.Complaint = decodeComplaint(&r)
+	case KindRoom:
+		m.Room = placement.Room{Store: r.Number(), Bytes: r.Number()}
 	case KindUsersCheck:
 		m.UsersCheck = decodeUsersCheck(&r)
 	case KindPing, KindPong:

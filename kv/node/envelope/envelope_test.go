@@ -93,6 +93,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendComplaint(nil, &placement.Complaint{Store: 300, Own: placement.Full, Unreachable: []uint64{2, 5}}))
 	f.Add(AppendPing(nil, true))
+	f.Add(AppendRoom(nil, placement.Room{Store: 300, Bytes: 1 << 40}))
 	f.Add(AppendUsersCheck(nil, UsersCheck{Run: 1 << 63, Asked: 300, Step: UsersOfDriver, Version: 7}))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
 	f.Add(AppendLeaderChecks(nil, KindLeaderCheck, []LeaderCheck{{Group: 1, Generation: 0, Term: 2, Round: 300}, {Group: 2, Generation: 1, Term: 3, Round: 4}}))
@@ -146,6 +147,8 @@ func reencode(d *Message) []byte {
 		return AppendUsersCheck(nil, d.UsersCheck)
 	case d.Kind == KindPing, d.Kind == KindPong:
 		return AppendPing(nil, d.Kind == KindPong)
+	case d.Kind == KindRoom:
+		return AppendRoom(nil, d.Room)
 	case d.Kind == KindProbe:
 		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:

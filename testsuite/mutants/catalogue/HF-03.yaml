@@ -8,5 +8,5 @@ specification:
 edits:
   - package: kv/replica
     func: Replica.Turn
-    old: 'r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.health.Space.Exhausted && r.membership.Withdrawn())'
+    old: 'r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead())'
     new: 'r.machineHangs(now)'

@@ -126,6 +126,7 @@ func TestStatusSaysWhatCanFailAndWhatIsRebuilt(t *testing.T) {
 			r.Nodes[3].Obstacle, r.Nodes[3].Dead = "unreachable", true
 		}},
 		"the disk of node 3 is full; it gets no new replicas\n": {placedOn(4, 3, 3), func(r response) { r.Nodes[2].Obstacle = "full" }},
+		"tolerance   none: if one more node fails":              {placedOn(3, 3, 3), func(r response) { r.Nodes[2].Obstacle = "full" }},
 		"node 4 was considered dead, and gets no new replicas for another 50s\n": {placedOn(4, 3, 3), func(r response) {
 			r.Nodes[3].ProbationMs = 50_000
 		}},

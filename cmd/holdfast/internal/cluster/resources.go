@@ -178,7 +178,7 @@ func fullDisks(statuses []*kvpb.NodeStatus) (problems []Problem) {
 		if diskLevel(s.Disk) == LevelBad {
 			problems = append(problems, Problem{
 				fmt.Sprintf("the disk of node %d is nearly full: %s free", s.Node, sizes(s.Disk.Free, s.Disk.Size)),
-				"free some space, enlarge the disk, or add a node with `holdfast server --join`; writes that add data are rejected before it is full",
+				"free some space, enlarge the disk, or add a node with `holdfast server --join`; below its reserve the node counts as failed",
 			})
 		}
 	}

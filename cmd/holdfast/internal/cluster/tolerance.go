@@ -3,6 +3,9 @@ package cluster
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	nodehealth "github.com/holdfastdb/holdfast/kv/health"
 )
 
 // toleratedFailures returns how many more nodes can fail, whichever they are, before a group loses
@@ -19,7 +22,7 @@ func (p *Placement) toleratedFailures() *int {
 		}
 		working := 0
 		for _, id := range g.Holds {
-			if n := p.node(id); n != nil && !n.Dead && !n.silent() && !slices.Contains(g.Behind, id) {
+			if n := p.node(id); n != nil && !n.failed() && !slices.Contains(g.Behind, id) {
 				working++
 			}
 		}
@@ -30,6 +33,13 @@ func (p *Placement) toleratedFailures() *int {
 		least = min(least, spare)
 	}
 	return &least
+}
+
+// failed reports whether a group cannot count on the node for its majority. A full node may still be
+// up to date, but it does not let the group grow.
+func (n *PlacedNode) failed() bool {
+	full := n.Obstacle == nodehealth.Full || slices.ContainsFunc(n.Problems, func(p nodestatus.Problem) bool { return p.State == nodehealth.Full })
+	return n.Dead || n.silent() || full
 }
 
 const swappingAdvice = "replicas are being swapped: check again before you stop a node"

@@ -36,7 +36,8 @@ func (p Problem) Fix() string {
 		return "send fewer requests, or add a node with `holdfast server --join`"
 	}
 	if p.State == health.Full {
-		return "enlarge its disk, remove other files from it, or add a node with `holdfast server --join`; writes resume by themselves"
+		return "enlarge its disk or quota, remove other files from it (`df -i` shows whether it lacks inodes), or add a node with " +
+			"`holdfast server --join`; it catches up by itself"
 	}
 	return fmt.Sprintf("check its disk; if that does not recover, move its replicas with `holdfast cluster drain %d`", p.Node)
 }
