@@ -65,8 +65,8 @@ func ioError(path, what string, err error) error {
 // Advice returns what to do about a disk or permission error, or "" for other errors.
 func Advice(err error) string {
 	switch {
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return "free some space on the disk of the data directory, or enlarge it or the quota, then start the node again; its data is intact"
+	case IsFull(err):
+		return "free some space or inodes on the disk of the data directory, or enlarge it or the quota, then start the node again; its data is intact"
 	case errors.Is(err, syscall.EROFS):
 		return "the file system is read-only, perhaps because of an earlier error: check the system's log, mount it writable, then start the node again"
 	case errors.Is(err, syscall.EIO):

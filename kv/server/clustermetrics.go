@@ -125,6 +125,6 @@ func (s *Server) registerNode() {
 	s.registry.MustRegister(
 		info, stalls, &followerCollector{status: s.Status}, &clusterCollector{counts: s.counts}, &problemCollector{server: s},
 		&keyspaceCollector{server: s},
-		&diskCollector{space: func() (free, size uint64, err error) { return storage.DiskSpace(s.cfg.FS, s.cfg.Dir) }},
+		&diskCollector{space: s.diskSpace},
 	)
 }

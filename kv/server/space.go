@@ -48,6 +48,7 @@ type spaceWatch struct {
 	cancel context.CancelFunc
 	// ballastDone is set once the ballast is complete, or has turned out to be impossible.
 	ballastDone bool
+	quota       hiddenQuota
 }
 
 // planSpace chooses the reserve, and makes room to start on a full disk. It precedes openData.
@@ -62,14 +63,10 @@ func (s *Server) planSpace() error {
 	if cfg.DiskReserve < 0 {
 		return nil
 	}
-	reserve := uint64(cfg.DiskReserve)
-	if reserve == 0 {
-		reserve = storage.DefaultReserve(size)
-	} else if reserve < minReserve || reserve > size/2 {
-		return fmt.Errorf("the disk reserve must be from %d MiB to half of the disk (%d MiB), got %d MiB", minReserve>>20, size/2>>20, reserve>>20)
-	}
-	if needed := uint64(requestCopies * cfg.EtcdRequests.Bytes); needed > max(reserve, minReserve) {
-		return fmt.Errorf("the disk reserve of %d MiB must be at least %d times --etcd-max-request-bytes: lower that, or raise --disk-reserve", reserve>>20, requestCopies)
+	hasRun, _ := datadir.HasIdentity(cfg.FS, cfg.Dir) // openData reports the error.
+	reserve, err := s.chooseReserve(size, hasRun)
+	if err != nil {
+		return err
 	}
 	s.space.reserve = reserve
 
@@ -79,16 +76,59 @@ func (s *Server) planSpace() error {
 		cfg.CompactBytes = int(min(reserve/8, uint64(usual)))
 	}
 
-	// A running node keeps its ballast, since whatever is filling the disk would take that space too.
-	if free < 2*s.space.ballastBytes() {
-		dropped, err := datadir.DropBallast(cfg.FS, cfg.Dir)
-		if err != nil {
-			s.log.Warn("the disk is full, and the ballast file cannot be deleted", "error", err)
-		} else if dropped {
-			s.log.Warn("the disk is full: deleted the ballast file in order to start", "free_bytes", free)
-		}
+	if hasRun {
+		s.makeRoomToStart(free)
 	}
 	return nil
+}
+
+// chooseReserve returns the reserve for a disk. ZFS reports the data of a dataset plus the free
+// space of its pool as the size, which shrinks when other datasets grow. So the size never keeps a
+// node that has run before from starting.
+func (s *Server) chooseReserve(size uint64, hasRun bool) (uint64, error) {
+	reserve := uint64(s.cfg.DiskReserve)
+	needed := uint64(requestCopies * s.cfg.EtcdRequests.Bytes)
+	switch {
+	case reserve == 0:
+		reserve = storage.DefaultReserve(size)
+		if hasRun && needed > max(reserve, minReserve) && needed <= storage.AmpleReserve {
+			reserve = needed
+		}
+	case reserve < minReserve, reserve > size/2 && !hasRun:
+		return 0, fmt.Errorf("the disk reserve must be from %d MiB to half of the disk (%d MiB), got %d MiB", minReserve>>20, size/2>>20, reserve>>20)
+	}
+	if needed > max(reserve, minReserve) {
+		return 0, fmt.Errorf("the disk reserve of %d MiB must be at least %d times --etcd-max-request-bytes: lower that, or raise --disk-reserve", reserve>>20, requestCopies)
+	}
+	if reserve > size/2 {
+		s.log.Warn("the disk reserve is more than half of the disk: check --disk-reserve, unless the disk has shrunk", "reserve_bytes", reserve, "disk_bytes", size)
+	}
+	return reserve, nil
+}
+
+// makeRoomToStart deletes the ballast if the disk is full. A running node keeps it, since whatever
+// is filling the disk would take that space too.
+func (s *Server) makeRoomToStart(free uint64) {
+	// A process that already uses the directory must keep its files. openData then explains that.
+	lock, err := datadir.Lock(s.cfg.FS, s.cfg.Dir)
+	if err == nil {
+		defer lock.Close()
+	} else if !datadir.IsFull(err) {
+		return
+	}
+	full := free < 2*s.space.ballastBytes()
+	if !full && !s.atQuota() {
+		return
+	}
+	dropped, err := datadir.DropBallast(s.cfg.FS, s.cfg.Dir)
+	if err != nil {
+		s.log.Warn("the disk is full, and the ballast file cannot be deleted", "error", err)
+	} else if dropped {
+		s.log.Warn("the disk is full: deleted the ballast file in order to start", "free_bytes", free)
+	}
+	if !full {
+		s.probeQuota(context.Background())
+	}
 }
 
 // diskSpace measures the disk of the data directory, which need not exist yet.
@@ -147,6 +187,7 @@ func (s *Server) watchSpace() {
 	if m, err := measure(); err == nil {
 		s.loop.Post(func() { report(m) })
 	}
+	s.running.Go(func() { s.watchQuota(ctx) })
 	s.running.Go(func() {
 		for pause := fastSpacePoll; s.space.await(ctx, pause); {
 			pause = slowSpacePoll
@@ -160,19 +201,26 @@ func (s *Server) watchSpace() {
 			}
 			// Nodes that have hardly any data on a roomy disk, as in tests, are spared the ballast.
 			if _, segment := s.wal.Segments(); near || segment > 1 {
-				s.growBallast(m.Free)
+				s.growBallast(ctx, m.Free)
 			}
 		}
 	})
 }
 
 // growBallast writes a piece of the ballast, unless that would bring the node close to a shortage.
-func (s *Server) growBallast(free uint64) {
+func (s *Server) growBallast(ctx context.Context, free uint64) {
 	w := &s.space
-	if w.ballastDone || w.reserve == 0 || free < w.reserve+w.reserve/4 {
+	if w.ballastDone || w.reserve == 0 || free < w.reserve+w.reserve/4 || w.quota.isFound() {
 		return
 	}
 	complete, err := datadir.GrowBallast(s.cfg.FS, s.cfg.Dir, int64(w.ballastBytes()))
+	if datadir.IsFull(err) {
+		// The ballast has taken the rest of a quota, which the node needs more.
+		if _, err = datadir.DropBallast(s.cfg.FS, s.cfg.Dir); err == nil {
+			s.probeQuota(ctx)
+			return
+		}
+	}
 	if err != nil {
 		s.log.Warn("cannot write the ballast file: this node may be unable to start if its disk fills up", "error", err)
 	}

@@ -35,6 +35,9 @@ type PebbleOptions struct {
 	// Reserve is the disk space that the engine's owner tries to keep free, or 0. Compactions are
 	// sized to fit into it.
 	Reserve uint64
+	// CorrectFree turns the free bytes that the file system reports into those that can be written.
+	// It may be nil.
+	CorrectFree func(reported uint64) uint64
 	// OnApply is called with the size of each applied batch. It may be nil, and must not block.
 	OnApply func(bytes int)
 	// RandomReads counts the bytes that gets and short scans read from files. The data that

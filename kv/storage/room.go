@@ -92,6 +92,9 @@ func (p *Pebble) Space() (free, tables uint64, err error) {
 // available returns the free bytes of the disk that the memtables do not need.
 func (p *Pebble) available() (int64, error) {
 	usage, err := p.room.fs.GetDiskUsage(p.dir)
+	if p.opts.CorrectFree != nil {
+		usage.AvailBytes = p.opts.CorrectFree(usage.AvailBytes)
+	}
 	return int64(usage.AvailBytes) - p.room.unflushed.Load(), err
 }
 

@@ -1,0 +1,122 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/datadir"
+)
+
+const (
+	// startProbeBytes is more than any one write of a node, so it does not fit into what a failed
+	// write has left of a quota.
+	startProbeBytes = 8 << 20
+	// probeSlack is how far a probe may stay below the free space, since it writes in large pieces.
+	probeSlack = 2 << 20
+	// The pause between two probes is at least minProbePause, and probeRest times as long as a
+	// probe takes, since each of them may write more than the reserve.
+	minProbePause = 10 * time.Second
+	probeRest     = 20
+)
+
+// hiddenQuota corrects the free space of a file system whose writes fail before statfs shows it to
+// be full. The zero value trusts statfs.
+type hiddenQuota struct {
+	mu sync.Mutex
+	// found is set from a failed write until a probe finds enough room.
+	found bool
+	// room is what the last probe could write, and reported is what statfs said then.
+	room, reported uint64
+	// probing is set while the probe takes space itself. last is the result of correct before that.
+	probing bool
+	last    uint64
+}
+
+// correct returns how much of the reported free space can be written. What the file system has lost
+// since the last probe counts against the quota. What it has gained may belong to someone else.
+func (q *hiddenQuota) correct(reported uint64) uint64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case !q.found:
+		return reported
+	case !q.probing:
+		taken := q.reported - min(q.reported, reported)
+		q.last = min(reported, q.room-min(q.room, taken))
+	}
+	return q.last
+}
+
+func (q *hiddenQuota) isFound() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.found
+}
+
+func (q *hiddenQuota) setProbing(probing bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.probing = probing
+}
+
+// record notes the result of a probe for wanted bytes, and reports whether that changes found.
+func (q *hiddenQuota) record(room, wanted, reported uint64) (changed bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	// A disk that is simply full needs no probes. File systems need some space for themselves.
+	found := room < wanted && reported > room+room/8+probeSlack
+	changed = found != q.found
+	q.found = found
+	q.room = room
+	q.reported = reported
+	q.last = room
+	return changed
+}
+
+// atQuota reports whether a write fails although statfs shows free space.
+func (s *Server) atQuota() bool {
+	wanted := int64(min(s.space.ballastBytes(), startProbeBytes))
+	room, err := datadir.ProbeRoom(s.cfg.FS, s.cfg.Dir, wanted, func() bool { return false })
+	return err == nil && room < wanted
+}
+
+// probeQuota measures the room below a quota by writing. It looks for enough to end a shortage with
+// a new ballast, and trusts statfs again if it finds that.
+func (s *Server) probeQuota(ctx context.Context) {
+	w := &s.space
+	w.quota.setProbing(true)
+	defer w.quota.setProbing(false)
+	wanted := w.reserve + w.reserve/4 + w.ballastBytes()
+	room, err := datadir.ProbeRoom(s.cfg.FS, s.cfg.Dir, int64(wanted), func() bool { return ctx.Err() != nil })
+	if err != nil || ctx.Err() != nil {
+		return // The node keeps its last judgment.
+	}
+	reported, _, err := s.cfg.diskSpace()
+	if err != nil || !w.quota.record(uint64(room), wanted, reported) {
+		return
+	}
+	if w.quota.isFound() {
+		s.log.Warn("writes fail although the disk has free space, as at a quota", "writable_bytes", room, "free_bytes", reported)
+	} else {
+		s.log.Info("no quota limits the writes any more")
+	}
+}
+
+// watchQuota repeats the probe for as long as there is a quota, until ctx ends.
+func (s *Server) watchQuota(ctx context.Context) {
+	for pause := minProbePause; sleep.For(ctx, pause); {
+		began := time.Now()
+		if s.space.quota.isFound() {
+			s.probeQuota(ctx)
+		}
+		pause = max(minProbePause, probeRest*time.Since(began))
+	}
+}
+
+// diskSpace returns the bytes that the node can still write, and the size of its disk.
+func (s *Server) diskSpace() (free, size uint64, err error) {
+	free, size, err = s.cfg.diskSpace()
+	return s.space.quota.correct(free), size, err
+}
