@@ -249,7 +249,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
 		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
-		Reserve: s.space.reserve, OnApply: s.space.applied,
+		Reserve: s.space.reserve, CorrectFree: s.space.quota.correct, OnApply: s.space.applied,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {

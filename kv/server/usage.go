@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/server/usage"
-	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -45,7 +44,7 @@ func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
 		return nil, err
 	}
 	disk := &kvpb.DiskUsage{Used: used, Reserve: s.space.reserve}
-	if free, size, err := storage.DiskSpace(s.cfg.FS, s.cfg.Dir); err == nil {
+	if free, size, err := s.diskSpace(); err == nil {
 		disk.Free, disk.Size = free, size
 	}
 	return disk, nil
