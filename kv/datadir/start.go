@@ -42,7 +42,7 @@ const attempts = 2
 func (d *Dir) Start(o StartOptions) (*Data, error) {
 	for attempt := 1; ; attempt++ {
 		data, err := d.start(&o)
-		if err == nil || !isDamage(err) || attempt == attempts {
+		if err == nil || !IsDamage(err) || attempt == attempts {
 			return data, err
 		}
 		if err := d.SetAside(err.Error()); err != nil {
@@ -56,8 +56,8 @@ func (d *Dir) Start(o StartOptions) (*Data, error) {
 var errLogReplaced = errors.New("this is not the log that was begun when the data was set aside: somebody put another one, perhaps " +
 	"an old copy, in its place")
 
-// isDamage reports whether err means that durable state has been lost.
-func isDamage(err error) bool {
+// IsDamage reports whether err means that durable state has been lost.
+func IsDamage(err error) bool {
 	return node.IsDamage(err) || errors.Is(err, env.ErrCorrupt) || errors.Is(err, errLogReplaced)
 }
 
@@ -137,7 +137,7 @@ func (d *Data) Close() error {
 // Failed is called with the error that made a node stop serving, before the node is closed. Damage
 // that was found while the node ran is recorded for the next start.
 func (d *Dir) Failed(reason error) error {
-	if reason == nil || !isDamage(reason) {
+	if reason == nil || !IsDamage(reason) {
 		return nil
 	}
 	return d.begin(reason.Error())

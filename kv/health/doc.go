@@ -18,12 +18,15 @@
 //	HEALTH-4 A node that has restarted is offered no leadership while it replays its log. It may have
 //	         all entries by then, but could serve no request.
 //	HEALTH-5 A group accepts bulk growth while all of its voters have their disk reserve, or a
-//	         running majority has. It accepts small growth while a majority has half of the reserve,
-//	         and all other writes always. Nodes send messages about their space only while one of
-//	         them has a shortage.
-//	HEALTH-6 A node with less than half of its reserve withdraws from the groups that can grow without
-//	         it: it neither leads them nor takes their entries, and their leaders keep no log for it.
-//	         A node whose disk is about to be full withdraws from all groups that can do without it.
-//	         In the others it leads and takes entries, since nothing could be deleted otherwise. It
-//	         takes no Raft snapshots.
+//	         running majority has. It accepts small growth while a majority has half of the
+//	         reserve, and all other writes always. Nodes send messages about their space only
+//	         while one of them has a shortage.
+//	HEALTH-6 A node with less than half of its reserve withdraws from the groups that can grow
+//	         without it: it neither leads them nor takes their entries, and their leaders keep no
+//	         log for it. A node whose disk is about to be full withdraws from all groups that can
+//	         do without it. In the others it leads and takes entries, since nothing could be
+//	         deleted otherwise. It takes no Raft snapshots.
+//	HEALTH-7 A node that finds damage in data that nobody has needed gives up its data only while
+//	         each group in which it votes has a sound majority without it. Until then it keeps
+//	         serving.
 package health

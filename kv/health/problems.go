@@ -14,6 +14,7 @@ const (
 	Slow       = "slow"
 	Overloaded = "overloaded"
 	Full       = "full"
+	Damaged    = "damaged"
 )
 
 // Kind is a state together with its cause.
@@ -21,6 +22,7 @@ type Kind struct{ State, Cause string }
 
 // These are the kinds of problems.
 var (
+	DiskDamaged      = Kind{Damaged, "disk"}
 	DiskStalled      = Kind{Stalled, "disk"}
 	EngineStalled    = Kind{Stalled, "engine"}
 	DiskFull         = Kind{Full, "disk"}
@@ -32,7 +34,7 @@ var (
 	TooManyResponses = Kind{Overloaded, "network"}
 
 	// Kinds lists them all.
-	Kinds = []Kind{DiskStalled, EngineStalled, DiskFull, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
+	Kinds = []Kind{DiskDamaged, DiskStalled, EngineStalled, DiskFull, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
 )
 
 // Problem returns a problem of this kind with a formatted message.

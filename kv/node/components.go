@@ -45,6 +45,7 @@ func (n *Node) listComponents() []component {
 		{beforeGroups: c.Upgrader.Turn},
 		{beforeGroups: n.front.BeforeGroups, afterGroups: n.front.AfterGroups, stop: n.front.Stop},
 		{kinds: kinds{envelope.KindHash}, receive: n.receiveHash},
+		{kinds: kinds{envelope.KindDigest}, receive: n.receiveDigestOrder},
 		{kinds: kinds{envelope.KindTransfer}, receive: n.receiveTransfer},
 		{beforeGroups: n.groups.touchOnlyGroup, stop: n.groups.stop},
 		// The leadership checks stop after the groups, so that the replicas reject the held reads.

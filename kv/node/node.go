@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/node/front"
@@ -40,6 +41,8 @@ type Node struct {
 	dropped uint64
 	// elections is described at Counters.
 	elections uint64
+	// scrub is the last argument of SetScrub, or nil.
+	scrub *kvpb.ScrubStatus
 }
 
 var _ env.Program = (*Node)(nil)

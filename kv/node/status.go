@@ -1,8 +1,10 @@
 package node
 
 import (
+	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/front"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -15,6 +17,7 @@ func (n *Node) Status() *kvpb.NodeStatus {
 	s := &kvpb.NodeStatus{
 		Node: uint64(n.cfg.ID), Cluster: n.cfg.Cluster, ClusterName: n.cfg.ClusterName, Version: n.cfg.Version,
 		UptimeMs: uint64(n.host.Now().Sub(n.started) / time.Millisecond), Store: n.store, Problems: n.Problems(),
+		Scrub: n.scrub,
 	}
 	if n.run.failure != nil {
 		s.Failure = n.run.failure.Error()
@@ -32,10 +35,14 @@ func (n *Node) Status() *kvpb.NodeStatus {
 	return s
 }
 
-// Problems returns the reasons why the node is stalled, full, slow or overloaded.
+// Problems returns the reasons why the node is damaged, stalled, full, slow or overloaded.
 func (n *Node) Problems() []*kvpb.NodeProblem {
-	return append(n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems()...)
+	return slices.Concat(health.ScrubProblems(n.scrub), n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems())
 }
+
+// SetScrub records what the shell has learned by verifying the node's files. s must not change
+// afterwards.
+func (n *Node) SetScrub(s *kvpb.ScrubStatus) { n.scrub = s }
 
 // Counters count events since the node started.
 type Counters struct {
@@ -69,6 +76,9 @@ func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 		LogBytes: uint64(r.Compactor().LogBytes()), Lease: st.Lease, Removed: st.Removed, Replica: uint64(r.ID()), Generation: config.Generation,
 	}
 	g.RestoreId, g.Restoring = r.Restore()
+	if d := r.Digester().Digest(); d.Index != 0 {
+		g.Digest = &kvpb.ReplicaDigest{Index: d.Index, Done: d.Done, Records: d.Records, Sum: d.Sum}
+	}
 	for i := range config.Members {
 		m := groupMember(&config.Members[i])
 		g.Configuration = append(g.Configuration, m)

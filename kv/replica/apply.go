@@ -258,8 +258,14 @@ func (r *Replica) startApply(now env.Instant) {
 	if n := len(j.entries); n > 0 {
 		last = j.entries[n-1].Index
 	}
-	// Pinned reads come first, so that the limit of the job never postpones them to a later index.
-	j.readers = r.pinned.ready(last, j.readers[:0])
+	// A digest and pinned reads come first, so that the limit of the job never postpones them to a
+	// later index.
+	j.readers = j.readers[:0]
+	if scan := r.digester.takeReader(last); scan != nil {
+		j.readers = append(j.readers, scan)
+		r.reads.waiting++
+	}
+	j.readers = r.pinned.ready(last, j.readers)
 	if view := r.barrier.takeView(last, j.entries); view != nil {
 		j.readers = append(j.readers, view)
 		r.reads.waiting++
@@ -275,14 +281,16 @@ func (r *Replica) startApply(now env.Instant) {
 
 // nothingToApply reports whether nothing waits for the state machine, as in most turns.
 func (r *Replica) nothingToApply() bool {
-	return r.applied >= r.raft.Applicable() && r.reads.waiting == 0 && r.barrier.view == nil && r.receiver.pending == nil && len(r.sender.outgoing) == 0
+	return r.applied >= r.raft.Applicable() && r.reads.waiting == 0 && r.barrier.view == nil && r.receiver.pending == nil && len(r.sender.outgoing) == 0 &&
+		!r.digester.due()
 }
 
 // takeEntries appends the next entries to apply, or starts to read them from the log. It stops at
 // each multiple of Limits.HashEvery, so that all replicas compare the same states, and at the index
-// of a pinned read.
+// of a pinned read or a digest.
 func (r *Replica) takeEntries(into []raft.Entry) []raft.Entry {
 	lo, hi := r.applied+1, r.pinned.bound(r.raft.Applicable())
+	hi = r.digester.bound(hi)
 	if stop := (r.applied/r.hashes.every() + 1) * r.hashes.every(); hi > stop {
 		hi = stop
 	}

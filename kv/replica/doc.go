@@ -86,4 +86,6 @@
 //	       reports a later index. It delays no entry.
 //	REP-24 A leadership returns to its preferred voter even if that voter stays a little behind. If
 //	       it stays far behind, the leadership takes a detour through another voter.
+//	REP-25 A digest covers all records of the state at exactly its index, so those of two replicas
+//	       are equal unless their records differ. It delays no entry.
 package replica

@@ -76,6 +76,7 @@ type Replica struct {
 	receiver   SnapshotReceiver
 	watches    *watch.Hub
 	hashes     HashChecker
+	digester   Digester
 }
 
 // New starts a replica from its recovered state. restored.Applied is ignored, because the state
@@ -126,6 +127,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 	r.levels = Levels{core: c, state: state}
 	r.membership = Membership{core: c}
 	r.hashes = HashChecker{core: c, host: host}
+	r.digester = Digester{core: c, state: state, host: host}
 	r.sender = SnapshotSender{core: c, host: host, limits: cfg.Snapshots, seed: cfg.Raft.Seed}
 	r.receiver = SnapshotReceiver{
 		core: c, host: host, chunkBytes: cfg.Snapshots.ChunkBytes,
@@ -168,6 +170,9 @@ func (r *Replica) Membership() *Membership { return &r.membership }
 // Hashes returns the part that compares state hashes with the other replicas.
 func (r *Replica) Hashes() *HashChecker { return &r.hashes }
 
+// Digester returns the part that computes a checksum of all records.
+func (r *Replica) Digester() *Digester { return &r.digester }
+
 // Compactor returns the part that flushes the engine and compacts the log.
 func (r *Replica) Compactor() *Compactor { return &r.compactor }
 
@@ -187,7 +192,8 @@ func (r *Replica) Transfers() []Transfer {
 
 // Idle reports whether no job of the replica is in progress, so that its data may be replaced.
 func (r *Replica) Idle() bool {
-	return !r.applying && !r.fetching && r.compactor.idle() && r.sender.idle() && r.receiver.idle() && r.watches.Idle()
+	return !r.applying && !r.fetching && r.compactor.idle() && r.sender.idle() && r.receiver.idle() && r.watches.Idle() &&
+		r.digester.idle()
 }
 
 // Stopped reports whether Stop was called.
@@ -199,7 +205,8 @@ func (r *Replica) Deadline() env.Instant {
 		return env.Never
 	}
 	return min(env.Instant(r.raft.Deadline()), r.applyDelay.deadline(r.applying), r.sender.deadline(), r.receiver.deadline(),
-		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active()), r.lockWait.deadline())
+		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active()), r.lockWait.deadline(),
+		r.digester.deadline())
 }
 
 // Tick advances the time.
@@ -284,6 +291,7 @@ func (r *Replica) Turn(now env.Instant) {
 	r.sender.update(&out)
 	r.sender.turn(now)
 	r.receiver.turn(now)
+	r.digester.turn(now)
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
@@ -307,4 +315,5 @@ func (r *Replica) Stop() {
 	r.watches.Stop()
 	r.sender.stop()
 	r.receiver.stop()
+	r.digester.stop()
 }

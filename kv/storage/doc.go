@@ -28,6 +28,7 @@
 // (tens of microseconds). Unlike an open iterator, it pins no files in between.
 //
 // ReadPebble and VerifyPebble read the files of an engine that is not open, without changing them.
+// Pebble.Scrub verifies those of an open one.
 //
 // # Invariants
 //

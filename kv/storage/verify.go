@@ -83,18 +83,13 @@ func VerifyPebble(dir string, files env.FS) error {
 }
 
 func (p *Pebble) verify(files vfs.FS) error {
-	levels, err := p.db.SSTables()
+	tables, err := p.tables()
 	if err != nil {
 		return err
 	}
-	o := p.options(files)
-	o.EnsureDefaults()
-	for _, tables := range levels {
-		for i := range tables {
-			name := files.PathJoin(p.dir, fmt.Sprintf("%06d.sst", uint64(tables[i].BackingSSTNum)))
-			if err := verifyTable(files, name, o.MakeReaderOptions()); err != nil {
-				return fmt.Errorf("table %s: %w", name, err)
-			}
+	for i := range tables {
+		if err := p.verifyTable(files, &tables[i]); err != nil {
+			return err
 		}
 	}
 	if err := p.db.CheckLevels(nil); err != nil {
@@ -103,8 +98,18 @@ func (p *Pebble) verify(files vfs.FS) error {
 	return p.failure()
 }
 
-// verifyTable checks the checksum of each block of a table file.
-func verifyTable(files vfs.FS, name string, o sstable.ReaderOptions) error {
+// verifyTable checks the checksum of each block of a table's file.
+func (p *Pebble) verifyTable(files vfs.FS, t *pebble.SSTableInfo) error {
+	o := p.options(files)
+	o.EnsureDefaults()
+	name := files.PathJoin(p.dir, fmt.Sprintf("%06d.sst", uint64(t.BackingSSTNum)))
+	if err := verifyBlocks(files, name, o.MakeReaderOptions()); err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	return nil
+}
+
+func verifyBlocks(files vfs.FS, name string, o sstable.ReaderOptions) error {
 	f, err := files.Open(name)
 	if err != nil {
 		return err

@@ -60,6 +60,8 @@ const (
 	KindPong Kind = 17
 	// KindRoom carries a placement.Room to the placement driver. Older versions drop it.
 	KindRoom Kind = 18
+	// KindDigest carries a DigestOrder. Older versions drop it.
+	KindDigest Kind = 19
 	// KindUsersCheck carries a UsersCheck, from feature level 10 on.
 	KindUsersCheck Kind = 20
 )
@@ -130,6 +132,17 @@ type StateHash struct {
 // AppendHash appends a payload of KindHash.
 func AppendHash(dst []byte, h StateHash) []byte {
 	return appendNumbers(dst, KindHash, uint64(h.Group), uint64(h.From), h.Index, h.Hash)
+}
+
+// DigestOrder is a leader's request that a replica compute a digest of its state at a log index.
+type DigestOrder struct {
+	Group raft.GroupID
+	Index uint64
+}
+
+// AppendDigestOrder appends a payload of KindDigest.
+func AppendDigestOrder(dst []byte, o DigestOrder) []byte {
+	return appendNumbers(dst, KindDigest, uint64(o.Group), o.Index)
 }
 
 // Rejoin asks the leader of a group to replace the replica of a node that lost its data.
@@ -212,6 +225,7 @@ type Message struct {
 	Shortage  health.Shortage
 	Complaint placement.Complaint
 	Room      placement.Room
+	Digest    DigestOrder
 	// UsersCheck is a question or an answer.
 	UsersCheck UsersCheck
 	// A message of KindTransfer has Ack if IsAck is set, and Chunk otherwise.
@@ -266,6 +280,8 @@ func Decode(payload []byte) (m Message, err error) {
 		m.Shortage = health.Shortage(r.Upto(uint64(health.Exhausted)))
 	case KindComplaint:
 		m.Complaint = decodeComplaint(&r)
+	case KindDigest:
+		m.Digest = DigestOrder{Group: raft.GroupID(r.Number()), Index: r.Number()}
 	case KindRoom:
 		m.Room = placement.Room{Store: r.Number(), Bytes: r.Number()}
 	case KindUsersCheck:

@@ -93,6 +93,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendComplaint(nil, &placement.Complaint{Store: 300, Own: placement.Full, Unreachable: []uint64{2, 5}}))
 	f.Add(AppendPing(nil, true))
+	f.Add(AppendDigestOrder(nil, DigestOrder{Group: 3, Index: 300}))
 	f.Add(AppendRoom(nil, placement.Room{Store: 300, Bytes: 1 << 40}))
 	f.Add(AppendUsersCheck(nil, UsersCheck{Run: 1 << 63, Asked: 300, Step: UsersOfDriver, Version: 7}))
 	f.Add(AppendTxn(nil, []byte{5, 1}))
@@ -149,6 +150,8 @@ func reencode(d *Message) []byte {
 		return AppendPing(nil, d.Kind == KindPong)
 	case d.Kind == KindRoom:
 		return AppendRoom(nil, d.Room)
+	case d.Kind == KindDigest:
+		return AppendDigestOrder(nil, d.Digest)
 	case d.Kind == KindProbe:
 		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:
