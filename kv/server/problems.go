@@ -69,7 +69,7 @@ func (w *problemWatch) log(kind health.Kind, p *kvpb.NodeProblem) {
 
 var (
 	problemDesc = prometheus.NewDesc("holdfast_node_problem",
-		"1 while this node is stalled, full, slow or overloaded for this cause, and otherwise 0.", []string{"state", "cause"}, nil)
+		"1 while this node is damaged, stalled, full, slow or overloaded for this cause, and otherwise 0.", []string{"state", "cause"}, nil)
 	shedDesc = prometheus.NewDesc("holdfast_requests_shed_total",
 		"Requests that were rejected because they had waited too long for their turn.", nil, nil)
 	retriesDesc = prometheus.NewDesc("holdfast_request_retries_total",

@@ -92,6 +92,9 @@ type Server struct {
 	// usage measures the keys and the disk for status requests.
 	usage *usage.Meter
 	space spaceWatch
+	// scrubber verifies the files, until endScrub is called.
+	scrubber *scrubber
+	endScrub context.CancelFunc
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time
@@ -321,6 +324,7 @@ func (s *Server) serve() {
 	s.node.LocateBy(s.peers.AdvertisedAddress)
 	s.running.Go(s.book.run)
 	s.watchSpace()
+	s.startScrubbing()
 	s.peers.Start(s.loop, s.node.Receive)
 	s.loop.Post(func() {}) // the node's first turn
 	s.running.Go(func() { s.loop.Run(&program{Node: s.node, turned: s.compareSettings, failed: s.nodeFailed}) })

@@ -67,6 +67,7 @@ func (s *Server) shutDown(ctx context.Context) error {
 		failure = s.node.Failed()
 		s.node.Stop()
 	})
+	s.endScrub()
 	s.kv.Stop()
 	s.health.End()
 	s.conns.EndSilent()
@@ -153,6 +154,9 @@ func (s *Server) release() error {
 	}
 	if s.endRecent != nil {
 		s.endRecent()
+	}
+	if s.endScrub != nil {
+		s.endScrub()
 	}
 	s.space.stop()
 	s.running.Wait()

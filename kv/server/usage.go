@@ -86,7 +86,7 @@ func (s *Server) KeyTotals(ctx context.Context) (usage.Totals, error) {
 	for _, m := range own.Members {
 		if m.Node != own.Node {
 			asked++
-			go func() { responses <- s.askForUsage(ctx, m) }()
+			go func() { responses <- s.askMember(ctx, m, &kvpb.StatusRequest{Usage: true}) }()
 		}
 	}
 	s.usage.Add(ctx, own)
@@ -97,14 +97,14 @@ func (s *Server) KeyTotals(ctx context.Context) (usage.Totals, error) {
 	return usage.Sum(statuses, partitions), nil
 }
 
-// askForUsage returns the status of another node with its key counts, or nil.
-func (s *Server) askForUsage(ctx context.Context, m *kvpb.Member) *kvpb.NodeStatus {
+// askMember returns the status of another node, or nil.
+func (s *Server) askMember(ctx context.Context, m *kvpb.Member, req *kvpb.StatusRequest) *kvpb.NodeStatus {
 	conn, err := dial.Node(m.PeerAddress, s.secure.Open(s.cfg.Dial, m.Node, dial.DeadAfter), dial.Patient())
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	status, err := kvpb.NewClusterClient(conn).Status(ctx, &kvpb.StatusRequest{Usage: true})
+	status, err := kvpb.NewClusterClient(conn).Status(ctx, req)
 	if err != nil || status.Node != m.Node || status.Cluster != ClusterID(s.cfg.ClusterName) {
 		return nil
 	}
