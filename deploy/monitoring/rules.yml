@@ -92,6 +92,16 @@ groups:
             has room. Enlarge the disk, or add a node. `holdfast keyspace list` shows whether one
             keyspace takes the space.
 
+      - alert: HoldfastNodeDamaged
+        expr: holdfast_node_problem{state="damaged"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged or unreadable data that is not being repaired"
+          description: >-
+            Take a backup, and check its disk. A damaged node has its data replaced once its partitions
+            have a sound majority without it. `holdfast cluster status` shows what is missing.
+
       - alert: HoldfastKeyspaceFull
         expr: max by (job, keyspace) (holdfast_keyspace_full) == 1
         for: 1m

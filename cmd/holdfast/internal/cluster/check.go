@@ -19,21 +19,26 @@ import (
 // CheckCommand returns `check cluster`. endpoints is the default of --endpoints.
 func CheckCommand(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
 	s := showCommands{&commands{streams: streams, format: format}}
+	var data dataChecks
 	c := &cobra.Command{
 		Use:   "cluster",
 		Short: "Check a running cluster, in one line for cron and monitoring",
-		Long: "Print one line that says whether a cluster is healthy, with the problems that `holdfast cluster status` lists.\n\n" +
-			"Exit codes: 0 healthy, 10 problems, 11 no node responds." + nodestatus.WhichCommand,
+		Long: "Print one line that says whether a cluster is healthy, with the problems that `holdfast cluster status` lists.\n" +
+			"--scrub and --compare also read all stored data, and need an operator's permissions.\n\n" +
+			"Exit codes: 0 healthy, 10 problems, 11 no node responds, or some data could not be checked." + nodestatus.WhichCommand,
 		Example: "  holdfast check cluster --endpoints 10.0.0.1:7001,10.0.0.2:7001\n" +
 			"  */5 * * * *  holdfast check cluster >/tmp/state || mail -s holdfast admin </tmp/state     # in a crontab",
 		Args: exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), s.Timeout)
 			defer cancel()
-			return s.report(s.check(ctx))
+			found := s.check(ctx)
+			data.run(c.Context(), s.Endpoints, &found)
+			return s.report(found)
 		},
 	}
-	s.AddFlags(c, endpoints, 10*time.Second, "timeout of the whole check")
+	s.AddFlags(c, endpoints, 10*time.Second, "timeout of the check, apart from --scrub and --compare")
+	data.addFlags(c)
 	return c
 }
 

@@ -35,11 +35,11 @@ func (p *Placement) toleratedFailures() *int {
 	return &least
 }
 
-// failed reports whether a group cannot count on the node for its majority. A full node may still be
-// up to date, but it does not let the group grow.
+// failed reports whether a group cannot count on the node for its majority. A full node may still
+// be up to date, but it does not let the group grow, and a damaged one may stop at any read.
 func (n *PlacedNode) failed() bool {
-	full := n.Obstacle == nodehealth.Full || slices.ContainsFunc(n.Problems, func(p nodestatus.Problem) bool { return p.State == nodehealth.Full })
-	return n.Dead || n.silent() || full
+	disables := func(p nodestatus.Problem) bool { return p.State == nodehealth.Full || p.State == nodehealth.Damaged }
+	return n.Dead || n.silent() || n.Obstacle == nodehealth.Full || slices.ContainsFunc(n.Problems, disables)
 }
 
 const swappingAdvice = "replicas are being swapped: check again before you stop a node"

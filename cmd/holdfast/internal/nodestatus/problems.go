@@ -35,6 +35,9 @@ func (p Problem) Fix() string {
 	if p.State == health.Overloaded {
 		return "send fewer requests, or add a node with `holdfast server --join`"
 	}
+	if p.State == health.Damaged {
+		return "take a backup, check its disk, and bring the other nodes into service: it then stops, and its next start replaces its data"
+	}
 	if p.State == health.Full {
 		return "enlarge its disk or quota, remove other files from it (`df -i` shows whether it lacks inodes), or add a node with " +
 			"`holdfast server --join`; it catches up by itself"

@@ -2,6 +2,7 @@ package nodestatus
 
 import (
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -47,6 +48,15 @@ type Node struct {
 	Groups      []Group `json:"groups,omitempty"`
 	// EtcdPorts are the addresses at which the node serves keyspaces.
 	EtcdPorts []EtcdPort `json:"etcd_ports,omitempty"`
+	// Verified is the last pass in which the node has verified all its data since it started.
+	Verified *Pass `json:"verified,omitempty"`
+}
+
+// Pass is a complete verification of a node's data (see kvpb.ScrubStatus).
+type Pass struct {
+	Finished   time.Time `json:"finished"`
+	DurationMS uint64    `json:"duration_ms"`
+	Bytes      uint64    `json:"bytes"`
 }
 
 // EtcdPort is an address for etcd's clients (see kvpb.EtcdPort).
@@ -88,6 +98,9 @@ func (r Report) Summary() Node {
 	}
 	n.Sharded, n.TableVersion, n.Refused = s.Sharded, s.TableVersion, RejectionText(s.Refused)
 	n.Problems = Problems(s)
+	if x := s.Scrub; x.GetFinished() != 0 {
+		n.Verified = &Pass{Finished: time.Unix(x.Finished, 0).UTC(), DurationMS: x.DurationMs, Bytes: x.Bytes}
+	}
 	n.Level, n.MaxLevel = s.Level, s.MaxLevel
 	for _, p := range s.EtcdPorts {
 		n.EtcdPorts = append(n.EtcdPorts, EtcdPort{Keyspace: p.Keyspace, URL: p.Url, Refusal: p.Refusal})

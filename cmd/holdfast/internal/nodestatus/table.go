@@ -96,7 +96,11 @@ func (n *Node) state() (state, why string) {
 	case n.Behind > 0:
 		return "behind", "catching up"
 	}
-	return "up", n.keyspaces()
+	notes := []string{n.keyspaces()}
+	if n.Verified != nil {
+		notes = append(notes, "data verified "+n.Verified.Finished.Format("2006-01-02 15:04 MST"))
+	}
+	return "up", strings.Trim(strings.Join(notes, "; "), "; ")
 }
 
 // keyspaces names the keyspaces for which the node has ports, or returns "".
