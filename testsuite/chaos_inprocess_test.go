@@ -67,7 +67,7 @@ var checks = []string{
 	"keys of etcd snapshots checked", "etcd snapshots imported and exported",
 	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
 	"logins of tenants", "calls of tenants allowed", "calls of tenants denied",
-	"repeated calls of Lock that were canceled", "writes beside one full disk checked",
+	"repeated calls of Lock that were canceled", "writes beside one full disk checked", "digests compared", "scrubs completed",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }
 

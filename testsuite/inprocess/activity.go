@@ -56,5 +56,6 @@ var activities = []struct {
 	{"offline-check", newOfflineCheck},
 	{"permissions", newPermissions},
 	{"keyspace", newKeyspace},
+	{"verification", newVerification},
 	{"recovery", newLostMajority},
 }

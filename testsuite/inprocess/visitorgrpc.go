@@ -152,6 +152,7 @@ func (g *grpcVisitor) operatorCalls() []action {
 		{"Cluster.ChangeMembers", access.Operate, func(ctx context.Context) error {
 			return errorOf(g.cluster.ChangeMembers(ctx, &kvpb.ChangeMembersRequest{}))
 		}},
+		{"Cluster.Digest", access.Operate, func(ctx context.Context) error { return errorOf(g.cluster.Digest(ctx, &kvpb.DigestRequest{})) }},
 		{"Cluster.Access", access.Operate, func(ctx context.Context) error { return errorOf(g.cluster.Access(ctx, &kvpb.AccessRequest{})) }},
 	}, func(ctx context.Context, o operatorCall) {
 		_ = g.call(o.what, func(*guardedCall) error { return o.do(ctx) }, access.Need{Permission: o.need})
