@@ -140,7 +140,10 @@ func (f *findings) compare(ctx context.Context, reports []nodestatus.Report) str
 	return "the replicas agree on " + style.CountOf(records, "record")
 }
 
-var errNoDigest = errors.New("no digest")
+var (
+	errNoDigest    = errors.New("no digest")
+	errDataTimeout = errors.New("--data-timeout has passed")
+)
 
 // digestsOf returns the digests of a group's voters at one log index, by node. If some are missing,
 // it returns the others together with an error.
@@ -179,7 +182,7 @@ func digestsOf(ctx context.Context, endpoints []string, group uint64) (map[uint6
 				errNoDigest, plural.Form(len(missing), "node", "nodes"), list(missing))
 		}
 	}
-	return done, errors.New("--data-timeout has passed")
+	return done, errDataTimeout
 }
 
 // orderDigests asks the leader of a group for digests, and returns their index and who computes
@@ -233,6 +236,8 @@ func callNode(ctx context.Context, address string, call func(kvpb.ClusterClient)
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return errDataTimeout
 	case connect.Unsupported(err):
 		return nodestatus.ErrUnsupported
 	}
