@@ -110,6 +110,10 @@ func (w *snapshotWriter) run(want freshness) (err error) {
 		return err
 	}
 	defer w.file.Close()
+	// The replica may have values that were written after the client has lost its permissions.
+	if err := w.cfg.Service.AwaitCurrency(w.ctx, w.from.Caller, auth.Frozen, requestTimeout); err != nil {
+		return statusOf(err)
+	}
 	// A backup is not refused for a lack of memory. Other calls make room for it.
 	held := w.newAccount()
 	held.Add(int64(w.file.memory))

@@ -275,3 +275,25 @@ func testStaleReadsStayOnAnUnconfirmedNode(t *testing.T) {
 	time.Sleep(2 * users.ConfirmedFor)
 	require.Equal(t, codes.Unavailable, status.Code(errOf(kv.Get(t.Context(), get))))
 }
+
+// ACCESS-9, GATE-7: a snapshot needs no confirmed list while the node's replica is as old as that
+// list. Once the replica has new values, it does.
+func TestStaleSnapshotsRevealNoNewValues(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCensored(t)
+		id := c.follower()
+		port := c.etcdClient(id, "a", c.keys.opener(secure.Operator, "old"))
+		etcdPut(t, port, putRequest("a/k", "old"))
+		time.Sleep(time.Second) // The replica applies the put.
+		c.hold(func(from, to env.NodeID, _ []byte) bool { return from == id || to == id })
+		time.Sleep(2 * users.ConfirmedFor)
+		require.Len(t, must(etcdtest.ReadSnapshot(must(port.SaveSnapshot(t.Context())))), 2)
+
+		c.revokeWithout(id)
+		c.hold(tablesTo(id))
+		etcdPut(t, c.etcdClient(id%3+1, "a", c.keys.opener(secure.Operator, "o")), putRequest("a/k", "new"))
+		time.Sleep(2 * time.Second)
+		_, err := port.SaveSnapshot(t.Context())
+		require.Equal(t, codes.FailedPrecondition, status.Code(err), "%v", err)
+	})
+}
