@@ -104,7 +104,7 @@ func stalledOrOverloaded(reports []nodestatus.Report) (out []Problem) {
 	for _, r := range reports {
 		for _, p := range nodestatus.Problems(r.Status) {
 			if !p.IsWarning() {
-				out = append(out, Problem{p.String(), p.Fix()})
+				out = append(out, Problem{p.String(), p.Fix(r.Status.Sharded)})
 			}
 		}
 	}

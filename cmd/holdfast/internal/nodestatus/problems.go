@@ -31,7 +31,7 @@ func (p Problem) String() string { return fmt.Sprintf("node %d is %s: %s", p.Nod
 func (p Problem) IsWarning() bool { return p.State == health.Slow }
 
 // Fix says what to do about a problem that is not a warning.
-func (p Problem) Fix() string {
+func (p Problem) Fix(sharded bool) string {
 	if p.State == health.Overloaded {
 		return "send fewer requests, or add a node with `holdfast server --join`"
 	}
@@ -41,6 +41,9 @@ func (p Problem) Fix() string {
 	if p.State == health.Full {
 		return "enlarge its disk or quota, remove other files from it (`df -i` shows whether it lacks inodes), or add a node with " +
 			"`holdfast server --join`; it catches up by itself"
+	}
+	if !sharded {
+		return "check its disk; if that does not recover, replace the node with `holdfast cluster add` and `holdfast cluster remove`"
 	}
 	return fmt.Sprintf("check its disk; if that does not recover, move its replicas with `holdfast cluster drain %d`", p.Node)
 }
