@@ -4,7 +4,7 @@ origin: own
 source: Holdfast, planted with the disk reserve
 directed:
   package: ./kv/server
-  run: TestANodeWithoutSpaceWaitsForRoom
+  run: TestTheAlarmFollowsTheDisksOfTheReplicas
 edits:
   - package: kv/health
     func: Space.Receive
