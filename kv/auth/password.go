@@ -34,11 +34,11 @@ type passwords struct {
 	verified sync.Map
 }
 
-// loginQueue lets only a few logins of one port wait for a slot. The ports therefore take turns,
-// however many clients of one of them have a wrong password.
+// loginQueue lets only one login of a port have a slot or wait for one. However many clients of a
+// port have a wrong password, they leave a slot and its processor to the others, which take turns.
 type loginQueue chan struct{}
 
-func newLoginQueue() loginQueue { return make(loginQueue, maxConcurrentHashes) }
+func newLoginQueue() loginQueue { return make(loginQueue, 1) }
 
 // HashPassword returns the salt and the hash that a cluster stores for a password.
 func HashPassword(password []byte) []byte {

@@ -52,7 +52,7 @@ func TestKeyspacesTakeTurnsInCheckingPasswords(t *testing.T) {
 		for len(results) > 0 {
 			finished = append(finished, <-results)
 		}
-		require.ElementsMatch(t, []error{ErrSecret, ErrSecret, nil}, finished)
+		require.ElementsMatch(t, []error{ErrSecret, nil}, finished)
 	})
 }
 
