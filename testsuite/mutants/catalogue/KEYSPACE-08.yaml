@@ -6,11 +6,11 @@ oracles: [keyspaces, state-hash]
 edits:
   - package: kv/keyspace
     func: Open
-    old: 'from = k.engineKey(kindEnd)'
+    old: 's.all = append(s.all, k)'
     new: |-
       k.revision = 1
       _ = k.scan(kindChange, kindReplaced, func(record string, _ []byte) (bool, error) {
         k.revision = positionOf(record).revision
         return true, nil
       })
-      from = k.engineKey(kindEnd)
+      s.all = append(s.all, k)

@@ -7,7 +7,7 @@ quick: true
 edits:
   - package: kv/keyspace
     func: Open
-    old: 'from = k.engineKey(kindEnd)'
+    old: 's.all = append(s.all, k)'
     new: |-
       k.compacted = min(k.compacted, k.horizon)
-      from = k.engineKey(kindEnd)
+      s.all = append(s.all, k)
