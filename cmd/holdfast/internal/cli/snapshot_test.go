@@ -197,25 +197,28 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 	require.Equal(t, "new\n", p.output("get native"))
 }
 
-// runInterrupted runs a command, and interrupts it at its nth request, if it gets that far.
-func (p *program) runInterrupted(line string, n int) (succeeded bool, out string) {
+// runInterrupted runs a command, and interrupts it at its nth request, if it gets that far. With
+// onlySteps, only the steps of loads count.
+func (p *program) runInterrupted(line string, n int, onlySteps bool) (succeeded bool, out, talk string) {
 	var requests atomic.Int64
 	p.fault = func(_ map[string]string, interrupt func()) testnode.Interceptor {
-		return func(*kvpb.Request) *kvpb.Response {
-			if requests.Add(1) != int64(n) {
+		return func(req *kvpb.Request) *kvpb.Response {
+			counts := !onlySteps || req.Kind == kvpb.RequestKind_KEYSPACE_WRITE
+			if !counts || requests.Add(1) != int64(n) {
 				return nil
 			}
 			interrupt()
 			return testnode.Reject("the test has interrupted the command")
 		}
 	}
-	code, out, _ := p.run(strings.Fields(line)...)
+	code, out, talk := p.run(strings.Fields(line)...)
 	p.fault = nil
-	return code == exit.OK, out
+	return code == exit.OK, out, talk
 }
 
 // Goal: wherever a restore or an export of a keyspace is interrupted, no client sees a part of it,
-// no other keyspace changes, and it can be repeated. Method: random writes, backups and copies.
+// no keyspace changes, and it can be repeated. Only one that was empty may stay closed. Method:
+// random writes, drops, backups and copies.
 func TestRandomRestoresOfOneKeyspace(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	p := newProgram(t)
@@ -239,7 +242,7 @@ func TestRandomRestoresOfOneKeyspace(t *testing.T) {
 		}
 	}
 	backups := t.TempDir()
-	unfinished := 0
+	closed, kept := 0, 0
 	for range 30 {
 		from := names[random.IntN(len(names))]
 		to := names[random.IntN(len(names))]
@@ -251,16 +254,28 @@ func TestRandomRestoresOfOneKeyspace(t *testing.T) {
 		} else {
 			line = "import - --replace --keyspace " + to
 			p.input = p.output("export --keyspace " + from)
-			succeeded, out := p.runInterrupted("export --keyspace "+from, 1+random.IntN(8))
+			succeeded, out, _ := p.runInterrupted("export --keyspace "+from, 1+random.IntN(8), false)
 			require.True(t, succeeded && out == p.input || !succeeded && out == "")
 		}
 		write()
+		empty := random.IntN(3) == 0
+		if empty {
+			p.output("keyspace drop --accept-data-loss " + to)
+		}
 		want := contents()
 		revision := p.keyspace(to).Summary().Revision
-		if succeeded, _ := p.runInterrupted(line, 1+random.IntN(8)); !succeeded {
-			if p.keyspace(to).Summary().Loading {
+		n := 1 + random.IntN(12)
+		onlySteps := random.IntN(3) > 0
+		if onlySteps {
+			n = 1 + random.IntN(4)
+		}
+		if succeeded, _, talk := p.runInterrupted(line, n, onlySteps); !succeeded {
+			if empty && p.keyspace(to).Summary().Loading {
 				delete(want, to)
-				unfinished++
+				closed++
+			}
+			if strings.Contains(talk, "still has its previous keys") {
+				kept++
 			}
 			require.Equal(t, want, contents(), line)
 			p.output(line)
@@ -269,7 +284,8 @@ func TestRandomRestoresOfOneKeyspace(t *testing.T) {
 		require.Equal(t, want, contents(), line)
 		require.Greater(t, p.keyspace(to).Summary().Compacted, revision, line)
 	}
-	require.Positive(t, unfinished)
+	require.Positive(t, closed)
+	require.Positive(t, kept)
 }
 
 // k3s stores each snapshot in a zip archive of its own.
