@@ -79,8 +79,13 @@ func (n *Node) OnMembersChanged(fn func(map[env.NodeID]string)) {
 func (n *Node) OnUsers(fn func(*users.List)) { n.control.Directory.OnUsers(fn) }
 
 // OnConfirmation makes the node confirm that its list of users is current, and calls fn with each
-// result (NODE-41).
-func (n *Node) OnConfirmation(fn func(control.Confirmation)) { n.control.Confirmer.OnChange(fn) }
+// result (NODE-41). It may be called once. Only then do the node's turns pay for that.
+func (n *Node) OnConfirmation(fn func(control.Confirmation)) {
+	confirmer := n.control.Confirmer
+	confirmer.OnChange(fn)
+	n.beforeGroups = append(n.beforeGroups, confirmer.Turn)
+	n.afterGroups = append(n.afterGroups, confirmer.NoteReplicas)
+}
 
 // LocateBy sets a function that returns the current address of a node, or "".
 func (n *Node) LocateBy(fn func(env.NodeID) string) { n.control.Directory.LocateBy(fn) }

@@ -40,7 +40,7 @@ func (n *Node) listComponents() []component {
 			receive: c.Agent.Receive, beforeGroups: c.Agent.Turn,
 		},
 		{beforeGroups: c.Driver.Turn},
-		{kinds: kinds{envelope.KindUsersCheck}, receive: c.Confirmer.Receive, beforeGroups: c.Confirmer.Turn, afterGroups: c.Confirmer.NoteReplicas},
+		{kinds: kinds{envelope.KindUsersCheck}, receive: c.Confirmer.Receive}, // OnConfirmation adds its turns.
 		{kinds: kinds{envelope.KindLevelRequest, envelope.KindReadiness}, receive: c.Levels.Receive},
 		{beforeGroups: c.Upgrader.Turn},
 		{beforeGroups: n.front.BeforeGroups, afterGroups: n.front.AfterGroups, stop: n.front.Stop},
