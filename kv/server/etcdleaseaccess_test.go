@@ -27,24 +27,28 @@ func testLeasesOfARestrictedUserTakeNoLonger(t *testing.T) {
 	g.grant("app", "rw", "etcd/a/a/")
 	time.Sleep(10 * time.Second) // The leaders settle.
 	const leases = 20
-	measure := func(c etcdtest.Client) map[string]time.Duration {
-		took := map[string]time.Duration{}
+	measure := func(c etcdtest.Client, id int64, took map[string]time.Duration) {
 		timed := func(m etcdtest.Method, req proto.Message) {
 			began := time.Now()
 			require.NoError(t, c.Call(t.Context(), m, req, &etcdpb.Empty{}), m.Name)
 			took[m.Name] += time.Since(began)
 		}
-		for id := int64(1); id <= leases; id++ {
-			timed(etcdtest.Grant, &etcdpb.LeaseGrantRequest{ID: id, TTL: 100})
-			timed(etcdtest.Put, &etcdpb.PutRequest{Key: fmt.Append(nil, "a/", id), Lease: id})
-			timed(etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: id})
-			timed(etcdtest.Revoke, &etcdpb.LeaseRequest{ID: id})
-		}
-		return took
+		timed(etcdtest.Grant, &etcdpb.LeaseGrantRequest{ID: id, TTL: 100})
+		timed(etcdtest.Put, &etcdpb.PutRequest{Key: fmt.Append(nil, "a/", id), Lease: id})
+		timed(etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: id})
+		timed(etcdtest.Revoke, &etcdpb.LeaseRequest{ID: id})
 	}
-	free := measure(g.etcdClient(1, "a", g.keys.opener(secure.Operator, "o")))
-	for name, took := range measure(g.etcdClient(1, "a", g.keys.opener(secure.User, "app"))) {
-		require.Less(t, took, free[name]*5/4, name)
+	operator := g.etcdClient(1, "a", g.keys.opener(secure.Operator, "o"))
+	user := g.etcdClient(1, "a", g.keys.opener(secure.User, "app"))
+	free := map[string]time.Duration{}
+	restricted := map[string]time.Duration{}
+	// The clients take turns, because a leadership that moves adds a round trip for both.
+	for id := int64(1); id <= leases; id++ {
+		measure(operator, id, free)
+		measure(user, id, restricted)
+	}
+	for name, took := range restricted {
+		require.Less(t, took, free[name]*6/5, name)
 	}
 }
 
