@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	// attempt took, within these bounds.
 	retryFactor        = 10
 	minRetry, maxRetry = time.Second, 10 * time.Second
+	// stoppedPause precedes each table that a stopped engine opens for a flush or a compaction.
+	stoppedPause = 10 * time.Millisecond
 	// maxShortFloor bounds what compactions leave free while the node rejects growth.
 	maxShortFloor = 16 << 20
 )
@@ -136,7 +139,8 @@ func (r *room) compactionEnded(info pebble.CompactionInfo) {
 // subtract lowers a counter, but not below 0.
 func subtract(counter *atomic.Int64, n int64) { counter.Add(-min(n, counter.Load())) }
 
-// roomFS cancels the compactions that would fill the disk (STO-7).
+// roomFS cancels the compactions that would fill the disk (STO-7), and spaces out the retries of
+// failed work.
 type roomFS struct {
 	vfs.FS
 	engine *Pebble
@@ -145,6 +149,7 @@ type roomFS struct {
 // Create implements vfs.FS.
 func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	p := f.engine
+	f.pauseIfStopped(name)
 	if category != compactionWrites || p.opts.Reserve == 0 {
 		return f.FS.Create(name, category)
 	}
@@ -157,6 +162,22 @@ func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 		return nil, err
 	}
 	return &compactionFile{File: file, engine: p}, nil
+}
+
+// Open implements vfs.FS. Compactions read their input sequentially.
+func (f roomFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if slices.Contains(opts, vfs.SequentialReadsOption) {
+		f.pauseIfStopped(name)
+	}
+	return f.FS.Open(name, opts...)
+}
+
+// pauseIfStopped keeps a stopped engine from spinning. Pebble repeats a failed flush or compaction
+// at once, until it is closed.
+func (f roomFS) pauseIfStopped(name string) {
+	if isTable(name) && f.engine.reclaimer.ctx.Err() != nil {
+		time.Sleep(stoppedPause)
+	}
 }
 
 // Unwrap implements vfs.FS.

@@ -3,10 +3,13 @@ package storage_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -125,6 +128,34 @@ func TestACompactionWaitsForRoom(t *testing.T) {
 		disk.SetCapacity(2 * before)
 		time.Sleep(time.Minute)
 		require.Less(t, disk.Used(), before*3/4)
+	})
+}
+
+// countedCreations counts the files that are created. It slows down a loop that creates too many,
+// so that virtual time goes by.
+type countedCreations struct {
+	vfs.FS
+	count *atomic.Int64
+}
+
+func (f countedCreations) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if f.count.Add(1) > 1000 {
+		time.Sleep(time.Second)
+	}
+	return f.FS.Create(name, category)
+}
+
+func TestAFailedEngineDoesNotSpin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.NewDisk(1)
+		var created atomic.Int64
+		e := openPebble(t, countedCreations{disk.Mount(), &created}, dataDir, smallReserve)
+		defer e.Close()
+		apply(t, e, func(b env.Batch) { b.Set(largeKey(0), make([]byte, 20<<10)) })
+		disk.SetCapacity(disk.Used())
+		require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
+		time.Sleep(time.Second)
+		require.Less(t, created.Load(), int64(200))
 	})
 }
 
