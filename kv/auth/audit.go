@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/ratelimit"
 )
 
 // maxSeen bounds the identities that the log remembers. The CA of a keyspace can issue any number.
@@ -18,7 +20,7 @@ type auditLog struct {
 	// seen are the identities that have connected, and added counts them.
 	seen  sync.Map
 	added atomic.Uint64
-	lines rateLimit[[2]string]
+	lines ratelimit.Counter[[2]string]
 }
 
 // connected logs the first call or connection of each identity since the node started.
@@ -35,7 +37,7 @@ func (a *auditLog) connected(who *Principal, address string) {
 // for unauthenticated clients, which count as one client.
 func (a *auditLog) denied(who *Principal, address string, reason Reason) {
 	a.count(reason)
-	if name := nameOf(who); a.lines.allow([2]string{name, string(reason)}, 1, time.Now()) {
+	if name := nameOf(who); a.lines.Allow([2]string{name, string(reason)}, 1, time.Second, time.Now()) {
 		a.log.Warn("refused a caller", "caller", name, "address", address, "reason", reason)
 	}
 }
@@ -43,7 +45,7 @@ func (a *auditLog) denied(who *Principal, address string, reason Reason) {
 // changed logs an operator's request. Commands repeat a request until it is done, so the same line
 // is logged at most once per second.
 func (a *auditLog) changed(who *Principal, address, request, outcome string) {
-	if name := nameOf(who); a.lines.allow([2]string{name, request + outcome}, 1, time.Now()) {
+	if name := nameOf(who); a.lines.Allow([2]string{name, request + outcome}, 1, time.Second, time.Now()) {
 		a.log.Info("request to change the cluster", "caller", name, "address", address, "request", request, "outcome", outcome)
 	}
 }
@@ -53,22 +55,4 @@ func nameOf(who *Principal) string {
 		return "unknown"
 	}
 	return who.String()
-}
-
-// rateLimit counts events by key, in fixed windows of one second.
-type rateLimit[K comparable] struct {
-	mu     sync.Mutex
-	since  time.Time
-	counts map[K]int
-}
-
-// allow counts an event, and reports whether it is within the limit for the current window.
-func (r *rateLimit[K]) allow(key K, limit int, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if now.Sub(r.since) >= time.Second {
-		r.since, r.counts = now, map[K]int{}
-	}
-	r.counts[key]++
-	return r.counts[key] <= limit
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/ratelimit"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -24,7 +25,7 @@ type Guard struct {
 	passwords    passwords
 	// realms has the *Realm of each keyspace that the node serves.
 	realms   sync.Map
-	sessions rateLimit[sessionKey]
+	sessions ratelimit.Counter[sessionKey]
 	audit    auditLog
 }
 
@@ -154,5 +155,6 @@ type sessionKey struct {
 // mayOpenSession counts a new session of a user, and reports whether it is within the limit
 // (ACCESS-5).
 func (g *Guard) mayOpenSession(who *Principal, partition uint64, now time.Time) bool {
-	return g.sessions.allow(sessionKey{who.Name, min(partition, placement.MaxPartitions+1)}, sessionsEachSecond, now)
+	key := sessionKey{who.Name, min(partition, placement.MaxPartitions+1)}
+	return g.sessions.Allow(key, sessionsEachSecond, time.Second, now)
 }

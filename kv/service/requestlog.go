@@ -2,8 +2,10 @@ package service
 
 import (
 	"log/slog"
-	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/ratelimit"
 )
 
 const (
@@ -22,9 +24,11 @@ const (
 type RequestLog struct {
 	log *slog.Logger
 
-	mu sync.Mutex
-	// An overload slows down all requests, and they must not hide the expensive ones that cause it.
-	slow, expensive lineBudget
+	// lines are counted by message. An overload slows down all requests, and they must not hide the
+	// expensive ones that cause it.
+	lines ratelimit.Counter[string]
+	// These count the requests that were omitted since the last line of their kind.
+	omittedSlow, omittedExpensive atomic.Int64
 }
 
 // NewRequestLog returns a log that writes to log.
@@ -60,14 +64,12 @@ func (l *RequestLog) Finished(took time.Duration, bytes int, describe func() Log
 	if l == nil || took < slowRequest && bytes < expensiveBytes {
 		return
 	}
-	message, budget := "slow request", &l.slow
+	message, omitted := "slow request", &l.omittedSlow
 	if bytes >= expensiveBytes {
-		message, budget = "expensive request", &l.expensive
+		message, omitted = "expensive request", &l.omittedExpensive
 	}
-	l.mu.Lock()
-	omitted, ok := budget.take(time.Now())
-	l.mu.Unlock()
-	if !ok {
+	if !l.lines.Allow(message, linesPerWindow, logWindow, time.Now()) {
+		omitted.Add(1)
 		return
 	}
 	r := describe()
@@ -83,8 +85,8 @@ func (l *RequestLog) Finished(took time.Duration, bytes int, describe func() Log
 	}
 	attrs = append(attrs, "bytes", bytes, "took", took.Round(time.Millisecond), "outcome", r.Outcome)
 	attrs = append(attrs, r.attributes()...)
-	if omitted > 0 {
-		attrs = append(attrs, "omitted", omitted)
+	if count := omitted.Swap(0); count > 0 {
+		attrs = append(attrs, "omitted", count)
 	}
 	l.log.Info(message, attrs...)
 }
@@ -101,28 +103,6 @@ func shortened(key []byte) string {
 		return string(key[:loggedKeyBytes]) + "..."
 	}
 	return string(key)
-}
-
-// lineBudget counts the lines of the current window, and those omitted since the last one.
-type lineBudget struct {
-	since          time.Time
-	lines, omitted int
-}
-
-// take reports whether there is room for a line, and how many were omitted before it.
-func (b *lineBudget) take(now time.Time) (omitted int, ok bool) {
-	if now.Sub(b.since) >= logWindow {
-		b.since = now
-		b.lines = 0
-	}
-	if b.lines == linesPerWindow {
-		b.omitted++
-		return 0, false
-	}
-	b.lines++
-	omitted = b.omitted
-	b.omitted = 0
-	return omitted, true
 }
 
 // RequestLog returns Config.RequestLog. The service may be nil.
