@@ -186,10 +186,11 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		resp.Id = req.Id
 		return resp
 	}
-	err := k.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: req.Kind, Bytes: requestBytes(req)}, func(ctx context.Context) service.Result {
+	size := requestBytes(req)
+	err := k.admission.Run(ctx, callConnOf(ctx), service.Request{Kind: req.Kind, Bytes: size}, func(ctx context.Context) service.Result {
 		began := time.Now()
 		resp = k.onLeader(ctx, req)
-		k.logRequest(ctx, req, resp, time.Since(began))
+		k.logRequest(ctx, req, size, resp, time.Since(began))
 		if call != nil && auth.NeedsAmending(req) {
 			call.HasNoPort = func(name string) bool { return k.hasNoPort(ctx, name) }
 			resp = call.Amend(req, resp)

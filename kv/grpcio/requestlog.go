@@ -22,9 +22,9 @@ func requesterOf(ctx context.Context) service.Requester {
 	return service.Requester{Address: addressOf(ctx), Caller: service.CallerOf(authenticatedCall(ctx))}
 }
 
-// logRequest passes a request that has ended to the request log. The front ends of this node log
-// their calls themselves, since they know the client.
-func (k *KV) logRequest(ctx context.Context, req *kvpb.Request, resp *kvpb.Response, took time.Duration) {
+// logRequest passes a request that has ended to the request log. size is its requestBytes. The
+// front ends of this node log their calls themselves, since they know the client.
+func (k *KV) logRequest(ctx context.Context, req *kvpb.Request, size int, resp *kvpb.Response, took time.Duration) {
 	if administersKeyspace(req) {
 		k.logKeyspaceChange(ctx, req.Ops[0], resp)
 		return
@@ -37,7 +37,7 @@ func (k *KV) logRequest(ctx context.Context, req *kvpb.Request, resp *kvpb.Respo
 	if ownClient := connOf(ctx) == nil; ownClient {
 		return
 	}
-	k.cfg.Service.RequestLog().Finished(took, requestBytes(req)+contentBytes(resp), func() service.LoggedRequest {
+	k.cfg.Service.RequestLog().Finished(took, size+contentBytes(resp), func() service.LoggedRequest {
 		r := service.LoggedRequest{Requester: requesterOf(ctx), Method: req.Kind.String(), Outcome: resp.Code.String(), Key: req.ScanPrefix}
 		if req.Range != nil {
 			r.Key = req.Range.From

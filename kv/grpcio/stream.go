@@ -225,7 +225,7 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 				if sampled {
 					m.Latency(req.Kind, took)
 				}
-				s.kv.logRequest(s.stream.Context(), req, resp, took)
+				s.kv.logRequest(s.stream.Context(), req, requestBytes(req), resp, took)
 				rest(resp)
 			}
 		}

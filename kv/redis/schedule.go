@@ -147,12 +147,14 @@ func (s *schedule) add(k *call, keys [][]byte, u *unit) {
 type turn struct {
 	keys                      [][]byte
 	received, began, deadline time.Time
+	// sent is about the size of the commands.
+	sent int64
 }
 
 // beginTurn starts the timeout of commands on keys. It returns an error reply if they must not be
 // executed. Any goroutine may call it.
-func (s *schedule) beginTurn(keys [][]byte, received time.Time) (t turn, errText string) {
-	t = turn{keys: keys, received: received, began: time.Now()}
+func (s *schedule) beginTurn(keys [][]byte, sent int64, received time.Time) (t turn, errText string) {
+	t = turn{keys: keys, sent: sent, received: received, began: time.Now()}
 	t.deadline = s.outages.deadline(keys, received, t.began)
 	switch {
 	case s.conn.server.cfg.Service.Stopping():
@@ -181,7 +183,7 @@ func (s *schedule) endTurn(t *turn, r *reply) {
 
 // log passes a turn to the request log. A reply may quote a value, so only its kind is logged.
 func (s *schedule) log(t *turn, r *reply) {
-	s.conn.server.cfg.Service.RequestLog().Finished(time.Since(t.began), len(r.data), func() service.LoggedRequest {
+	s.conn.server.cfg.Service.RequestLog().Finished(time.Since(t.began), int(t.sent)+len(r.data), func() service.LoggedRequest {
 		logged := service.LoggedRequest{Method: "Redis", Outcome: "OK"}
 		logged.Address = s.conn.raw.RemoteAddr().String()
 		if bytes.HasPrefix(r.data, []byte("-")) {
@@ -196,8 +198,8 @@ func (s *schedule) log(t *turn, r *reply) {
 
 // inTurn calls f with the deadline of a turn, unless it writes an error to r instead. f must write
 // its reply to r.
-func (s *schedule) inTurn(keys [][]byte, received time.Time, r *reply, f func(context.Context)) {
-	t, errText := s.beginTurn(keys, received)
+func (s *schedule) inTurn(keys [][]byte, sent int64, received time.Time, r *reply, f func(context.Context)) {
+	t, errText := s.beginTurn(keys, sent, received)
 	if errText != "" {
 		r.data = nil // an attempt that did not commit may have left a reply
 		r.fail(errText)
@@ -253,7 +255,7 @@ func (s *schedule) drain() {
 // takes half the CPU time of run.
 func (s *schedule) send(u *unit) {
 	p, r := u.plans[0], &u.calls[0].reply
-	t, errText := s.beginTurn(u.keys, u.received)
+	t, errText := s.beginTurn(u.keys, u.calls[0].size, u.received)
 	if errText != "" {
 		r.fail(errText)
 		s.executed(u.calls[0], 0)
@@ -285,7 +287,7 @@ func (s *schedule) run(u *unit) {
 func (s *schedule) runEach(u *unit) {
 	for i, k := range u.calls {
 		m := &meter{conn: s.conn, call: k}
-		s.inTurn(u.keys, u.received, &k.reply, func(ctx context.Context) {
+		s.inTurn(u.keys, k.size, u.received, &k.reply, func(ctx context.Context) {
 			if u.runExec != nil {
 				u.runExec(ctx, m, &k.reply)
 			} else {
@@ -311,7 +313,11 @@ func (s *schedule) end(u *unit) {
 // runAsBatch executes the commands of a unit as one batch. It returns false, and has changed
 // nothing, if one of them cannot succeed. Each command must then be executed on its own.
 func (s *schedule) runAsBatch(u *unit) bool {
-	t, errText := s.beginTurn(u.keys, u.received)
+	var sent int64
+	for _, k := range u.calls {
+		sent += k.size
+	}
+	t, errText := s.beginTurn(u.keys, sent, u.received)
 	if errText != "" {
 		return false
 	}

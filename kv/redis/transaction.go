@@ -155,7 +155,7 @@ func (c *conn) watch(args [][]byte, r *reply) {
 		r.ok()
 	default:
 		c.work.drain()
-		c.work.inTurn(keys, c.work.received, r, func(ctx context.Context) {
+		c.work.inTurn(keys, 0, c.work.received, r, func(ctx context.Context) {
 			if err := c.addWatched(ctx, keys); err != nil {
 				r.outcome(err)
 			} else {

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // Expensive requests are logged with their keys and their client, at a bounded rate and without
@@ -52,6 +54,38 @@ func TestExpensiveRequestsAndChangesOfKeyspacesAreLogged(t *testing.T) {
 			require.Zero(t, must(etcd.Send(t.Context(), operator, "a", command)).Failure)
 		}
 		require.Regexp(t, `(?s)changed the settings.* keyspace=a revision=6 quota=1073741824 client=.*began to replace.*loaded or replaced.*dropped a keyspace`, log.String())
+		require.NotContains(t, log.String(), "secret")
+	})
+}
+
+// Redis and the Store service log what a request has written as well as what it has read.
+func TestExpensiveRequestsOfRedisAndStoreAreLogged(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		log := &output.Buffer{}
+		c, stores := storeCluster(t, 1, func(cfg *Config) {
+			cfg.RedisAddress = "127.0.0.1:0"
+			cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+		})
+		redis := c.redis(1)
+		var keys, pairs string
+		txn := &storepb.TxnRequest{}
+		for i := range 5 {
+			key, value := fmt.Sprint("{hog}", i), strings.Repeat("secret", 150_000)
+			keys += " " + key
+			pairs += " " + key + " " + value
+			txn.Operations = append(txn.Operations, &storepb.Operation{Request: &storepb.Operation_Put{Put: &storepb.PutRequest{Key: []byte(key), Value: []byte(value)}}})
+		}
+		logged := func(method string) int {
+			line := regexp.MustCompile(`"expensive request".* method=` + method + ` key=\{hog\}0 bytes=\d{7} took=\S+ outcome=OK client=\S+:\d+`)
+			return len(line.FindAllString(log.String(), -1))
+		}
+		redis.do("MSET" + pairs)
+		require.Equal(t, 1, logged("Redis"))
+		redis.do("MGET" + keys)
+		require.Equal(t, 2, logged("Redis"))
+		must(stores[1].Txn(t.Context(), txn))
+		require.Equal(t, 1, logged("TXN"))
+		require.Equal(t, 3, strings.Count(log.String(), "expensive request"))
 		require.NotContains(t, log.String(), "secret")
 	})
 }
