@@ -24,15 +24,16 @@ import (
 // The limits on elements are above what released programs send: a batch of 1,024 requests with
 // 1,024 watched keys each, and a frame of 8,192 payloads.
 //
-// The budgets of the calls that stay open follow the heap. The others have little more room than
-// their largest messages need.
+// The large budgets follow the heap, down to what their largest messages need.
 func methodLimits(heap service.Heap) func(fullMethod string) *intake.Limits {
 	const (
 		kib, mib = 1 << 10, 1 << 20
 		// plainCall is the memory of a call with one goroutine, mostly its stack.
 		plainCall = 12 * kib
+		// leastData has room for the largest message with its elements.
+		leastData = 96 * mib
 	)
-	data := &intake.Budget{Open: 256 * mib, Buffered: 128 * mib}
+	data := &intake.Budget{Open: max(heap.Scale(256*mib), leastData), Buffered: max(heap.Scale(128*mib), leastData)}
 	public := &intake.Budget{Open: 32 * mib, Buffered: 4 * mib}
 	small := func(budget *intake.Budget, call, message, elements int) *intake.Limits {
 		return &intake.Limits{Budget: budget, Call: call, Message: message, Queued: message, Elements: elements}
@@ -41,7 +42,7 @@ func methodLimits(heap service.Heap) func(fullMethod string) *intake.Limits {
 		stream = &intake.Limits{Budget: data, Streaming: true, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 48 * mib, End: withoutOutcome}
 		do     = &intake.Limits{Budget: data, Call: plainCall, Message: dial.MaxRequestBytes, Elements: 8 * mib, Respond: asResponse}
 		peer   = &intake.Limits{
-			Budget: &intake.Budget{Open: 256 * mib, Buffered: 192 * mib}, Streaming: true,
+			Budget: &intake.Budget{Open: heap.Scale(256 * mib), Buffered: max(heap.Scale(192*mib), leastData)}, Streaming: true,
 			Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 4 * mib,
 		}
 		oneKey     = small(data, plainCall, 8*mib, 4*kib)

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/testsize"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/service"
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
@@ -59,5 +61,17 @@ func TestJSONListIsChargedUntilItsEnd(t *testing.T) {
 		require.Greater(t, must(io.Copy(io.Discard, resp.Body)), int64(keys*size/3))
 		time.Sleep(time.Second)
 		require.Zero(t, c.servers[1].etcd.HeldBytes())
+	})
+}
+
+// The smallest budgets still admit the largest message, so the node can say what is wrong with it.
+func TestASmallNodeReceivesTheLargestMessage(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, func(t *testing.T) {
+		c, _ := storeCluster(t, 1, func(cfg *Config) { cfg.MemoryBytes = 1 })
+		req := &kvpb.Request{Kind: kvpb.RequestKind_READ, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: make([]byte, dial.MaxRequestBytes-1024)}}}
+		resp := must(kvpb.NewKVClient(dialNode(t, c.members[1], nil)).Do(t.Context(), req))
+		require.Equal(t, kvpb.Code_INVALID, resp.Code, resp.Message)
+		require.Contains(t, resp.Message, "key")
 	})
 }
