@@ -7,44 +7,34 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/health"
 )
 
 const (
 	// startProbeBytes is more than any one write of a node, so it does not fit into what a failed
 	// write has left of a quota.
 	startProbeBytes = 8 << 20
-	// probeSlack is how far a probe may stay below the free space, since it writes in large pieces.
-	probeSlack = 2 << 20
 	// The pause between two probes is at least minProbePause, and probeRest times as long as a
 	// probe takes, since each of them may write more than the reserve.
 	minProbePause = 10 * time.Second
 	probeRest     = 20
 )
 
-// hiddenQuota corrects the free space of a file system whose writes fail before statfs shows it to
-// be full. The zero value trusts statfs.
+// hiddenQuota shares the result of the last probe among goroutines.
 type hiddenQuota struct {
-	mu sync.Mutex
-	// found is set from a failed write until a probe finds enough room.
-	found bool
-	// room is what the last probe could write, and reported is what statfs said then.
-	room, reported uint64
+	mu     sync.Mutex
+	probed health.Quota
 	// probing is set while the probe takes space itself. last is the result of correct before that.
 	probing bool
 	last    uint64
 }
 
-// correct returns how much of the reported free space can be written. What the file system has lost
-// since the last probe counts against the quota. What it has gained may belong to someone else.
+// correct returns how much of the reported free space can be written.
 func (q *hiddenQuota) correct(reported uint64) uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch {
-	case !q.found:
-		return reported
-	case !q.probing:
-		taken := q.reported - min(q.reported, reported)
-		q.last = min(reported, q.room-min(q.room, taken))
+	if !q.probing || !q.probed.Found {
+		q.last = q.probed.Writable(reported)
 	}
 	return q.last
 }
@@ -52,7 +42,7 @@ func (q *hiddenQuota) correct(reported uint64) uint64 {
 func (q *hiddenQuota) isFound() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.found
+	return q.probed.Found
 }
 
 func (q *hiddenQuota) setProbing(probing bool) {
@@ -61,18 +51,14 @@ func (q *hiddenQuota) setProbing(probing bool) {
 	q.probing = probing
 }
 
-// record notes the result of a probe for wanted bytes, and reports whether that changes found.
+// record notes the result of a probe for wanted bytes, and reports whether it changes isFound.
 func (q *hiddenQuota) record(room, wanted, reported uint64) (changed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	// A disk that is simply full needs no probes. File systems need some space for themselves.
-	found := room < wanted && reported > room+room/8+probeSlack
-	changed = found != q.found
-	q.found = found
-	q.room = room
-	q.reported = reported
+	before := q.probed
+	q.probed = health.ProbedQuota(room, wanted, reported)
 	q.last = room
-	return changed
+	return q.probed.Found != before.Found
 }
 
 // atQuota reports whether a write fails although statfs shows free space.
