@@ -3,8 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -82,12 +80,14 @@ func (r *restoration) checkKeyspaceLevel(ctx context.Context) error {
 
 // checkKeyspaceRoom returns an error if a keyspace does not fit into a cluster that is in use.
 func (r *restoration) checkKeyspaceRoom(ctx context.Context, replace bool) error {
-	for _, name := range slices.Sorted(maps.Keys(r.result.storedSizes)) {
-		if err := keyspaces.CheckRoom(ctx, r.streams, &r.Options, name, r.result.storedSizes[name], replace); err != nil {
-			return err
-		}
+	if r.result.Keyspaces == 0 {
+		return nil
 	}
-	return nil
+	t, err := r.target(ctx)
+	if err != nil {
+		return err
+	}
+	return keyspaces.CheckRoom(ctx, r.streams, &r.Options, t.reports, r.result.storedSizes, replace)
 }
 
 // restoreKeyspaces writes the keyspaces into a new cluster. The end of the restore finishes their

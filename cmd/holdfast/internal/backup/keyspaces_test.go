@@ -224,6 +224,7 @@ func TestUpdatesReplaceKeyspaces(t *testing.T) {
 		s.keyspace("a").RequireRaised(last)
 		after := s.keyspace("a").Summary()
 		require.Greater(t, after.Compacted, before)
+		require.Less(t, after.Revision, before+1e9)
 		require.Less(t, after.Revision, keyspace.Floor(0, uint64(time.Now().UnixMicro()))+1e6)
 	}
 	require.Len(t, s.keyspace("own").Contents(), 1)

@@ -26,6 +26,8 @@ type targetStatus struct {
 	// nodes are too old to report it. restoring is set until that restore has finished.
 	origin    backup.ID
 	restoring bool
+	// reports are what the nodes have sent.
+	reports []nodestatus.Report
 }
 
 // survey asks the nodes for their status. It waits for a cluster that is still bootstrapping.
@@ -35,6 +37,7 @@ func (o *connection) survey(ctx context.Context) (*targetStatus, error) {
 		t, ready := statusOf(reports)
 		late := time.Now().After(deadline)
 		if t != nil && (ready || late) {
+			t.reports = reports
 			return t, nil
 		}
 		if t == nil {

@@ -32,12 +32,12 @@ func dumpOf(keys ...string) string {
 func TestOperatorsImportListAndDropKeyspaces(t *testing.T) {
 	p, token := startWithPrefixUser(t, "--read --write")
 	k := testnode.Keyspace{T: t, Client: p.dial(""), Name: "k8s"}
-	require.Equal(t, "would import 4 keys and 2 leases into keyspace k8s, at revision 10; nothing was written\n",
+	require.Equal(t, "would import 4 keys and 2 leases into keyspace k8s, at revision 11; nothing was written\n",
 		p.output("import --keyspace k8s --dry-run "+etcdDump))
 	p.fail(t, exit.Denied, "", "import", "--keyspace", "k8s", etcdDump, "--token-file", token)
 	require.JSONEq(t, `{"keyspaces":[]}`, p.output("keyspace list -o json"))
 
-	require.Equal(t, "imported 4 keys and 2 leases into keyspace k8s, at revision 10\n", p.output("import --keyspace k8s "+etcdDump))
+	require.Equal(t, "imported 4 keys and 2 leases into keyspace k8s, at revision 11\n", p.output("import --keyspace k8s "+etcdDump))
 	require.Equal(t, map[string]string{
 		"a":                         "2 create=2 mod=3 version=2 lease=0",
 		"bin":                       "\xff\x00 create=8 mod=8 version=1 lease=0",
@@ -46,17 +46,16 @@ func TestOperatorsImportListAndDropKeyspaces(t *testing.T) {
 		"lease 3824579473001724167": `3600s ["leader"]`,
 		"lease 3824579473001724169": `7200s []`,
 	}, k.Contents())
-	require.Equal(t, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), Revision: 9}}).Failure)
-	k.RequireWatchable()
-	require.EqualValues(t, 11, k.Put("a", "3", 0))
-	require.Len(t, k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: 11}, PrevKv: true}}).Events, 1)
+	k.RequireCompactedUpTo(10) // The dump does not say what its revision has deleted.
+	require.EqualValues(t, 12, k.Put("a", "3", 0))
+	require.Len(t, k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: 12}, PrevKv: true}}).Events, 1)
 	require.Empty(t, p.output("scan"))
 	p.fail(t, exit.Denied, "another name", "import", "--keyspace", "k8s", etcdDump)
 
 	p.output("import --keyspace other " + etcdDump)
 	require.Equal(t, "k8s\nother\n", p.output("keyspace list -o raw"))
-	require.Regexp(t, `(?m)^k8s +\d +11 +10 +4 +2 +20 B +67 B`, p.output("keyspace list"))
-	require.Regexp(t, `"revision": ?11,\s*"compacted": ?10,\s*"keys": ?4,\s*"leases": ?2,`, p.output("keyspace list -o json"))
+	require.Regexp(t, `(?m)^k8s +\d +12 +11 +4 +2 +20 B +67 B`, p.output("keyspace list"))
+	require.Regexp(t, `"revision": ?12,\s*"compacted": ?11,\s*"keys": ?4,\s*"leases": ?2,`, p.output("keyspace list -o json"))
 	p.fail(t, exit.Denied, "", "keyspace", "list", "--token-file", token)
 	p.fail(t, exit.Denied, "", "keyspace", "drop", "k8s", "--accept-data-loss", "--token-file", token)
 	p.fail(t, exit.Denied, "", "keyspace", "set", "k8s", "--quota", "off", "--token-file", token)
@@ -70,7 +69,7 @@ func TestOperatorsImportListAndDropKeyspaces(t *testing.T) {
 	require.Len(t, testnode.Keyspace{T: t, Client: k.Client, Name: "other"}.Contents(), 6)
 
 	out, talk := p.succeed(t, "import", "--keyspace", "k8s", etcdDump, "-o", "json")
-	require.JSONEq(t, `{"keyspace":"k8s","keys":4,"leases":2,"revision":15}`, out)
+	require.JSONEq(t, `{"keyspace":"k8s","keys":4,"leases":2,"revision":16}`, out)
 	require.Contains(t, talk, "never goes back")
 }
 
@@ -112,7 +111,7 @@ func TestImportIntoAKeyspaceHandlesMissingLeases(t *testing.T) {
 }
 
 // A pipe that breaks off leaves the keyspace closed, and the repeated import ends at the revision
-// of the dump. The same mistake in a file changes nothing.
+// that follows the dump. The same mistake in a file changes nothing.
 func TestInterruptedImportIntoAKeyspaceIsRepeated(t *testing.T) {
 	p := newProgram(t)
 	k := testnode.Keyspace{T: t, Client: p.Client, Name: "a"}
@@ -125,7 +124,7 @@ func TestInterruptedImportIntoAKeyspaceIsRepeated(t *testing.T) {
 	require.Equal(t, etcdpb.Failure_LOADING, k.Do(&etcdpb.Query{Leases: true}).Failure)
 	require.Regexp(t, `(?m)^a .* yes$`, p.output("keyspace list"))
 	p.input = whole
-	require.Equal(t, "imported 3 keys and 0 leases into keyspace a, at revision 3\n", p.output("import --keyspace a -"))
+	require.Equal(t, "imported 3 keys and 0 leases into keyspace a, at revision 4\n", p.output("import --keyspace a -"))
 	require.True(t, k.Contents()["b"] == large+" create=2 mod=3 version=2 lease=0")
 }
 

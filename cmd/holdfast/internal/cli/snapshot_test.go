@@ -67,15 +67,18 @@ func TestSnapshotsAreImportedAndExported(t *testing.T) {
 	p.output("import --keyspace k-packed " + packedSnapshot)
 	backups := t.TempDir()
 	p.output("backup create " + backups)
-	for name, input := range map[string]string{
-		"piped": plain, "packed": packed, "exported": p.output("export --keyspace k"),
-		"saved": offline(t).output("export --keyspace k --from-backup " + backups),
-	} {
+	for name, input := range map[string]string{"piped": plain, "packed": packed, "exported": p.output("export --keyspace k")} {
 		p.input = input
 		require.Contains(t, p.output("import - --keyspace "+name), "at revision 20\n")
 		require.Equal(t, want, p.keyspace(name).Contents(), name)
 	}
 	require.ElementsMatch(t, lastEvents(k), lastEvents(p.keyspace("exported")))
+
+	// A backup lacks the deletion of revision 20, so no watch may start there.
+	p.input = offline(t).output("export --keyspace k --from-backup " + backups)
+	require.Contains(t, p.output("import - --keyspace saved"), "at revision 21\n")
+	require.Equal(t, want, p.keyspace("saved").Contents())
+	p.keyspace("saved").RequireCompactedUpTo(20)
 
 	p.input = p.output("export --keyspace j")
 	require.Contains(t, p.output("import - --keyspace young"), "at revision 2\n")
@@ -138,8 +141,9 @@ func TestBadSnapshotsReplaceNothing(t *testing.T) {
 	}
 }
 
-// interruptLoad runs a command, and interrupts it at the step that would load the key "last".
-func (p *program) interruptLoad(line string) {
+// interruptLoad runs a command, and interrupts it at the step that would load the key "last". The
+// command must report the state of the keyspace.
+func (p *program) interruptLoad(line, state string) {
 	p.fault = func(_ map[string]string, interrupt func()) testnode.Interceptor {
 		return func(req *kvpb.Request) *kvpb.Response {
 			if req.Kind != kvpb.RequestKind_KEYSPACE_WRITE || !bytes.Contains(req.Ops[0].Value, []byte("last")) {
@@ -149,15 +153,19 @@ func (p *program) interruptLoad(line string) {
 			return testnode.Drop
 		}
 	}
-	p.fail(p.t, exit.Unknown, "repeat the import", strings.Fields(line)...)
+	_, talk := p.fail(p.t, exit.Unknown, "repeat the import", strings.Fields(line)...)
 	p.fault = nil
+	// On a busy machine, the command may give up before it learns the state.
+	if !strings.Contains(talk, "`holdfast keyspace list` shows whether") {
+		require.Contains(p.t, talk, state)
+	}
 }
 
 func TestOneKeyspaceIsRestored(t *testing.T) {
 	p := newProgram(t)
 	k, other := p.keyspace("k"), p.keyspace("k2")
 	file := testnode.File(t, "db", builtSnapshot(t, 5000, "last"))
-	p.interruptLoad("import --keyspace k " + file)
+	p.interruptLoad("import --keyspace k "+file, "keyspace k serves no clients")
 	out, _ := p.fail(t, exit.NotApplied, "being imported", "export", "--keyspace", "k")
 	require.Empty(t, out)
 	require.Contains(t, p.output("import --keyspace k "+file), "5,001 keys and 1 lease into keyspace k, at revision 9")
@@ -190,7 +198,7 @@ func TestOneKeyspaceIsRestored(t *testing.T) {
 		p.output(restore + " --keyspace k --replace")
 		require.Equal(t, want, k.Contents())
 		k.RequireRaised(spoiled)
-		p.interruptLoad("import --keyspace k --replace " + file)
+		p.interruptLoad("import --keyspace k --replace "+file, "keyspace k still has its previous keys")
 		require.Equal(t, want, k.Contents())
 	}
 	require.Equal(t, revision, other.Summary().Revision)

@@ -106,7 +106,15 @@ func (s *commands) snapshotOfBackup(ctx context.Context, x *keyspaceExport, prog
 	defer from.Close()
 	s.streams.Talk("reading the backup of %s", from.Header().Time.Format(time.RFC3339))
 	s.warnOfRules(from.Header().Users.List(), x.name)
-	return snapfile.Build(ctx, keyspaces.Scratch(), func(add func(*etcdpb.Record) error) error { return from.Records(ctx, add) }, progress)
+	source := func(add func(*etcdpb.Record) error) error {
+		return from.Records(ctx, func(r *etcdpb.Record) error {
+			if r.Revision != 0 {
+				r = afterUnknownDeletions(r.Revision)
+			}
+			return add(r)
+		})
+	}
+	return snapfile.Build(ctx, keyspaces.Scratch(), source, progress)
 }
 
 func explainExport(ctx context.Context, conn *connect.Options, err error, what string) error {

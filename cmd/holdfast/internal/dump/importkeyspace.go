@@ -17,7 +17,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/kv/keyspace"
 )
 
 // importKeyspace is `import --keyspace`. It checks the input completely before it writes, except
@@ -46,8 +45,8 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 	if source.users, err = s.readUsers(source); err != nil {
 		return err
 	}
+	checked := *source
 	if isFile || dryRun {
-		checked := *source
 		if isFile {
 			checked.dump = readAhead(file)
 		}
@@ -58,32 +57,36 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 		if dryRun {
 			return s.reportKeyspace(&checked, true)
 		}
-		if err := checkValueSize(ctx, conn, checked.largestValue); err != nil {
-			return err
-		}
-		if err := keyspaces.CheckRoom(ctx, s.streams, conn, source.keyspace, checked.storedSize, source.replace); err != nil {
-			return err
-		}
 	}
-	if err := source.users.check(ctx, s.streams, conn, source.replace); err != nil {
-		return err
-	}
-	if err := s.warnOfOpenPort(ctx, conn, source.keyspace); err != nil {
+	if err := s.checkCluster(ctx, conn, source, &checked); err != nil {
 		return err
 	}
 	return conn.WithClient(func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
 }
 
-// checkValueSize asks the nodes for the feature level, if the largest value depends on it.
-func checkValueSize(ctx context.Context, conn *connect.Options, size int) error {
-	if size <= keyspace.DefaultRequest {
-		return nil
-	}
-	ctx, err := connect.WithTLS(ctx, conn.TLSDir, conn.TokenFile, false)
+// checkCluster returns an error if the cluster cannot take the import. checked has the sizes of the
+// input, if that has been read ahead.
+func (s *commands) checkCluster(ctx context.Context, conn *connect.Options, source, checked *keyspaceSource) error {
+	withTLS, err := connect.WithTLS(ctx, conn.TLSDir, conn.TokenFile, false)
 	if err != nil {
 		return err
 	}
-	return keyspaces.CheckValueSize(size, nodestatus.Level(nodestatus.Query(ctx, conn.Endpoints)))
+	reports := nodestatus.QueryAll(withTLS, conn.Endpoints)
+	if err := keyspaces.CheckValueSize(checked.largestValue, nodestatus.Level(reports)); err != nil {
+		return err
+	}
+	sizes := map[string]int64{source.keyspace: checked.storedSize}
+	if err := keyspaces.CheckRoom(ctx, s.streams, conn, reports, sizes, source.replace); err != nil {
+		return err
+	}
+	if err := source.users.check(ctx, s.streams, conn, source.replace); err != nil {
+		return err
+	}
+	// etcd may have required certificates, which its snapshot does not record.
+	for _, warning := range nodestatus.OpenPortWarnings(reports, source.keyspace) {
+		s.streams.Talk("warning: %s", warning)
+	}
+	return nil
 }
 
 // rejection explains why the input could not be read, before anything was written.
@@ -112,7 +115,7 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 		unwritten = l.Add(ctx, r)
 		return unwritten
 	})
-	dumped := source.revision
+	loaded := source.revision
 	if err == nil {
 		unwritten = source.users.apply(ctx, l)
 	}
@@ -137,9 +140,9 @@ func (s *commands) loadKeyspace(ctx context.Context, cl *client.Client, conn *co
 		}
 		return exit.With(exit.Unknown, fmt.Errorf("cannot completely %s: %w", what, err), "repeat the import; "+l.Abandon(ctx))
 	case source.replace:
-		s.streams.Talk("note: the file has revision %d, which was raised so that clients discard their caches; the keys have kept theirs", dumped)
-	case source.revision > dumped:
-		s.streams.Talk("note: the file has revision %d, but the revision of a keyspace never goes back; the keys have kept theirs", dumped)
+		s.streams.Talk("note: the file has revision %d, which was raised so that clients discard their caches; the keys have kept theirs", source.fileRevision)
+	case source.revision > loaded:
+		s.streams.Talk("note: the file has revision %d, but the revision of a keyspace never goes back; the keys have kept theirs", source.fileRevision)
 	}
 	return s.reportKeyspace(source, false)
 }

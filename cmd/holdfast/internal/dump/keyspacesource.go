@@ -23,10 +23,11 @@ type keyspaceSource struct {
 	snapshot *snapfile.File
 	dump     io.Reader
 
-	leases       int
-	revision     int64
-	largestValue int
-	storedSize   int64
+	leases int
+	// fileRevision is the highest revision in the input. The keyspace begins at revision.
+	revision, fileRevision int64
+	largestValue           int
+	storedSize             int64
 	// known has the leases that have been seen so far.
 	known    map[int64]leaseOrigin
 	attached map[int64]leaseSize
@@ -58,7 +59,9 @@ func (s *keyspaceSource) read(ctx context.Context, step string, add func(*etcdpb
 		return err
 	}
 	if s.snapshot != nil {
-		return s.snapshot.Records(ctx, step, pass)
+		err := s.snapshot.Records(ctx, step, pass)
+		s.fileRevision = s.revision
+		return err
 	}
 	r := pairfile.NewReader(s.dump, s.options)
 	for p, err := range r.Pairs() {
@@ -70,7 +73,15 @@ func (s *keyspaceSource) read(ctx context.Context, step string, add func(*etcdpb
 		}
 	}
 	s.layout = r.Layout
-	return nil
+	s.fileRevision = s.revision
+	return pass(afterUnknownDeletions(s.revision))
+}
+
+// afterUnknownDeletions returns the revision record for a dump or a backup. They do not say what
+// their last revision has deleted, so one without changes is added. A watch that needs those
+// deletions then ends as compacted, and one that has seen them continues.
+func afterUnknownDeletions(revision int64) *etcdpb.Record {
+	return &etcdpb.Record{Revision: revision + 1}
 }
 
 // admit returns what is imported for a record of the file, and counts it.

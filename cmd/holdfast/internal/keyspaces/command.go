@@ -70,38 +70,53 @@ type listed struct {
 }
 
 // list returns the keyspace with a name, or all keyspaces in order if name is empty.
-func (s *commands) list(ctx context.Context, name string) ([]listed, error) {
-	const what = "list keyspaces"
+func (s *commands) list(ctx context.Context, name string) (all []listed, err error) {
+	err = s.WithCluster(ctx, listing, func(c *connect.Cluster) error {
+		all, err = listIn(ctx, c, name)
+		return err
+	})
+	return all, err
+}
+
+const listing = "list keyspaces"
+
+// listIn is list for a cluster that is connected.
+func listIn(ctx context.Context, c *connect.Cluster, name string) ([]listed, error) {
 	all := []listed{}
-	err := s.WithCluster(ctx, what, func(c *connect.Cluster) error {
-		for _, partition := range c.Partitions() {
-			if name != "" && partition != 0 && partition != uint64(core.PartitionOf(c.Table, []byte(name))) {
-				continue
-			}
-			resp, err := c.Do(ctx, what, &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Partition: partition})
-			if err != nil {
-				return err
-			}
-			if len(resp.Results) != 1 {
-				return errors.New("a node has sent no list of keyspaces")
-			}
-			reply, err := decodeReply(resp.Results[0].GetValue())
-			if err != nil {
-				return err
-			}
-			for _, k := range reply.Summaries {
-				if name == "" || k.Name == name {
-					all = append(all, listed{
-						k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full,
-						k.Replacing, k.ReplacementBytes, nil,
-					})
-				}
+	for _, partition := range c.Partitions() {
+		if name != "" && partition != partitionOf(c, name) {
+			continue
+		}
+		resp, err := c.Do(ctx, listing, &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Partition: partition})
+		if err != nil {
+			return nil, err
+		}
+		if len(resp.Results) != 1 {
+			return nil, errors.New("a node has sent no list of keyspaces")
+		}
+		reply, err := decodeReply(resp.Results[0].GetValue())
+		if err != nil {
+			return nil, err
+		}
+		for _, k := range reply.Summaries {
+			if name == "" || k.Name == name {
+				all = append(all, listed{
+					k.Name, partition, k.Revision, k.Compacted, k.Keys, k.Leases, k.Bytes, k.HistoryBytes, k.Loading, k.Quota, k.RetentionMs, k.Full,
+					k.Replacing, k.ReplacementBytes, nil,
+				})
 			}
 		}
-		return nil
-	})
+	}
 	slices.SortFunc(all, func(a, b listed) int { return cmp.Compare(a.Name, b.Name) })
-	return all, err
+	return all, nil
+}
+
+// partitionOf returns the partition of a keyspace, which is 0 in an unsharded cluster.
+func partitionOf(c *connect.Cluster, name string) uint64 {
+	if c.Table.GetPartitions() == 0 {
+		return 0
+	}
+	return uint64(core.PartitionOf(c.Table, []byte(name)))
 }
 
 // find returns a keyspace that is in the list.

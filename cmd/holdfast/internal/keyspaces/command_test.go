@@ -25,11 +25,15 @@ func TestListNamesKeyspacesThatShareAPartition(t *testing.T) {
 
 // One full disk is one failed node, so only a majority of the keyspace's replicas needs room.
 func TestALoadNeedsRoomOnAMajority(t *testing.T) {
-	node := func(id, partition, free uint64) nodestatus.Report {
+	node := func(id, partition, free uint64, voters ...uint64) nodestatus.Report {
 		disk := &kvpb.DiskUsage{Size: 1000, Free: free, Reserve: 100}
-		return nodestatus.Report{Status: &kvpb.NodeStatus{Node: id, Groups: []*kvpb.GroupStatus{{Group: partition}}, Disk: disk}}
+		return nodestatus.Report{Status: &kvpb.NodeStatus{Node: id, Groups: []*kvpb.GroupStatus{{Group: partition, Voters: voters}}, Disk: disk}}
 	}
-	reports := []nodestatus.Report{node(1, 2, 50), node(2, 2, 300), node(3, 2, 900), node(4, 1, 0), {}}
+	learner, silent := node(5, 2, 900, 1, 2, 3), nodestatus.Report{}
+	reports := []nodestatus.Report{node(1, 2, 50, 1, 2, 3), node(2, 2, 300, 1, 2, 3), node(3, 2, 900, 1, 2, 3), node(4, 1, 0, 4), learner, silent}
 	require.Empty(t, lackingRoom(reports, 2, 200))
 	require.Equal(t, []string{"node 1 has 0 B free", "node 2 has 200 B free"}, lackingRoom(reports, 2, 201))
+
+	threeOfFive := []nodestatus.Report{node(1, 2, 50, 1, 2, 3, 4, 5), node(2, 2, 900, 1, 2, 3, 4, 5), node(3, 2, 900, 1, 2, 3, 4, 5)}
+	require.Equal(t, []string{"node 1 has 0 B free"}, lackingRoom(threeOfFive, 2, 200))
 }

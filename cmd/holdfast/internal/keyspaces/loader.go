@@ -140,7 +140,7 @@ func (l *Loader) Finish(ctx context.Context) (revision int64, err error) {
 	return l.step(ctx, &etcdpb.Load{Step: etcdpb.Load_FINISH})
 }
 
-// abandonTimeout bounds how long a command that has failed, or was interrupted, goes on.
+// abandonTimeout bounds the cleanup after a command has failed or was interrupted.
 const abandonTimeout = 5 * time.Second
 
 // Abandon ends a load that has failed, and says in what state that leaves the keyspace.

@@ -3,6 +3,7 @@ package keyspaces
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -24,72 +24,98 @@ func StoredSize(r *etcdpb.Record) int64 {
 }
 
 // CheckRoom returns an error if a load would fail halfway, because no majority of the keyspace's
-// replicas has room for its StoredSize. replace is as in Loader. The load itself reports whatever
-// keeps the nodes from responding.
-func CheckRoom(ctx context.Context, streams *style.Streams, conn *connect.Options, name string, size int64, replace bool) error {
-	ctx, err := connect.WithTLS(ctx, conn.TLSDir, conn.TokenFile, false)
-	if err != nil {
-		return err
-	}
-	reports := nodestatus.QueryAll(ctx, conn.Endpoints)
+// replicas has room for it. sizes has the StoredSize of each keyspace, reports are those of all
+// nodes, and replace is as in Loader. The load itself reports whatever keeps the nodes from
+// responding.
+func CheckRoom(ctx context.Context, streams *style.Streams, conn *connect.Options, reports []nodestatus.Report, sizes map[string]int64, replace bool) error {
 	level := nodestatus.Level(reports)
 	if level < feature.LevelKeyspaces {
 		return nil
 	}
-	s := &commands{Options: *conn}
-	var current listed
-	if found, _ := s.list(ctx, name); len(found) > 0 {
-		current = found[0]
+	ctx, err := connect.WithTLS(ctx, conn.TLSDir, conn.TokenFile, false)
+	if err != nil {
+		return err
 	}
-	replaces := replace && current.Keys+current.Leases > 0 && !current.Loading
-	if replaces && level < feature.LevelReplacement {
-		streams.Talk("warning: below feature level %d, keyspace %s loses its keys when the command begins, even if it then fails", feature.LevelReplacement, name)
-	}
-	// The load begins by deleting what an unfinished one has left.
-	size -= current.ReplacementBytes
-	if current.Loading {
-		size -= current.Bytes
-	}
-	var partition uint64
-	err = conn.WithCluster(ctx, "find the keyspace", func(c *connect.Cluster) error {
-		if c.Table.GetPartitions() > 0 {
-			partition = uint64(core.PartitionOf(c.Table, []byte(name)))
-		}
-		return nil
-	})
+	targets, err := describe(ctx, conn, slices.Sorted(maps.Keys(sizes)))
 	if err != nil {
 		return nil
 	}
-	short := lackingRoom(nodestatus.WithUsage(ctx, reports), partition, size)
+	reports = nodestatus.WithUsage(ctx, reports)
+	for _, k := range targets {
+		if k.inUse() && !replace {
+			continue // The load refuses to begin, whatever room there is.
+		}
+		if k.inUse() && level < feature.LevelReplacement {
+			streams.Talk("warning: below feature level %d, keyspace %s loses its keys when the command begins, even if it then fails", feature.LevelReplacement, k.Name)
+		}
+		if err := k.checkRoom(reports, sizes[k.Name]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// describe returns the current state of keyspaces, which need not exist.
+func describe(ctx context.Context, conn *connect.Options, names []string) (all []listed, err error) {
+	err = conn.WithCluster(ctx, listing, func(c *connect.Cluster) error {
+		for _, name := range names {
+			found, err := listIn(ctx, c, name)
+			if err != nil {
+				return err
+			}
+			if len(found) == 0 {
+				found = []listed{{Name: name, Partition: partitionOf(c, name)}}
+			}
+			all = append(all, found...)
+		}
+		return nil
+	})
+	return all, err
+}
+
+// inUse reports whether a load would replace keys or leases that clients can see.
+func (k *listed) inUse() bool { return k.Keys+k.Leases > 0 && !k.Loading }
+
+func (k *listed) checkRoom(reports []nodestatus.Report, size int64) error {
+	// The load begins by deleting what an unfinished one has left.
+	size -= k.ReplacementBytes
+	if k.Loading {
+		size -= k.Bytes
+	}
+	short := lackingRoom(reports, k.Partition, size)
 	if len(short) == 0 {
 		return nil
 	}
 	next := "free some space on these disks, or enlarge them"
-	if replaces {
+	if k.inUse() {
 		next = fmt.Sprintf("the current keys (%s) stay until the new ones are complete, so there must be room for both: %s; or give up the current keys "+
-			"with `holdfast keyspace drop %s`, and repeat the command a minute later", style.Size(current.Bytes+current.HistoryBytes), next, name)
+			"with `holdfast keyspace drop %s`, and repeat the command a minute later", style.Size(k.Bytes+k.HistoryBytes), next, k.Name)
 	}
 	return exit.With(exit.Denied, fmt.Errorf("keyspace %s needs about %s, but above the disk reserve %s (nothing was written)",
-		name, style.Size(size), strings.Join(short, ", and ")), next)
+		k.Name, style.Size(size), strings.Join(short, ", and ")), next)
 }
 
-// lackingRoom describes the replicas of a partition that cannot grow by size, unless the others are
-// a majority. Partition 0 stands for an unsharded cluster.
+// lackingRoom describes the voters of a partition that cannot grow by size, unless a majority is
+// known to have room. Partition 0 stands for an unsharded cluster.
 func lackingRoom(reports []nodestatus.Report, partition uint64, size int64) (short []string) {
 	holds := func(g *kvpb.GroupStatus) bool { return partition == 0 || g.Group == partition }
-	replicas := 0
+	voters, withRoom := 0, 0
 	for _, r := range reports {
-		if !slices.ContainsFunc(r.Status.GetGroups(), holds) {
+		groups := r.Status.GetGroups()
+		i := slices.IndexFunc(groups, holds)
+		if i < 0 || !slices.Contains(groups[i].Voters, r.Status.Node) {
 			continue
 		}
-		replicas++
+		voters = max(voters, len(groups[i].Voters))
 		disk := r.Status.GetDisk()
 		room := max(int64(disk.GetFree())-int64(disk.GetReserve()), 0)
 		if disk.GetSize() != 0 && room < size {
 			short = append(short, fmt.Sprintf("node %d has %s free", r.Status.Node, style.Size(room)))
+		} else {
+			withRoom++
 		}
 	}
-	if 2*len(short) < replicas {
+	if 2*withRoom > voters {
 		return nil
 	}
 	return short

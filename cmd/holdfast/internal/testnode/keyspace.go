@@ -89,14 +89,25 @@ func (k Keyspace) RequireWatchable() {
 	k.Must(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: now.Revision}}})
 }
 
-// RequireRaised checks that the revision has risen far above an old one, that it has at most 13
-// digits, and that the old one can be neither read nor watched (ETCD-7).
-func (k Keyspace) RequireRaised(old int64) {
+// RequireCompactedUpTo checks that an old revision can be neither read nor watched.
+func (k Keyspace) RequireCompactedUpTo(old int64) {
 	k.T.Helper()
 	k.RequireWatchable()
-	revision := k.Summary().Revision
-	require.Greater(k.T, revision, old, k.Name)
-	require.Less(k.T, revision, int64(1e14), k.Name)
 	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Page: &etcdpb.RangeRequest{Key: []byte("a"), Revision: old}}).Failure)
-	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: old + 1}}}).Failure)
+	require.Equal(k.T, etcdpb.Failure_COMPACTED, k.Do(&etcdpb.Query{Changes: &etcdpb.ChangesRequest{From: &etcdpb.Position{Revision: old}}}).Failure)
+}
+
+// RequireRaised checks that the revision has risen far above an old one, that it has at most 14
+// digits, and that a client of the old one cannot continue (ETCD-7).
+func (k Keyspace) RequireRaised(old int64) {
+	k.T.Helper()
+	revision := k.Summary().Revision
+	// A revision that an earlier restore has taken from the clock only rises with the clock.
+	jump := int64(1e8)
+	if fromClock := old > 1e9; fromClock {
+		jump = 1
+	}
+	require.Greater(k.T, revision, old+jump, k.Name)
+	require.Less(k.T, revision, int64(1e14), k.Name)
+	k.RequireCompactedUpTo(old + 1)
 }
