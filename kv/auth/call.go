@@ -23,7 +23,7 @@ type Call struct {
 	who     *Principal
 	address string
 	permit  Permit
-	// currency is that of the list from which permit was derived.
+	// currency says how current the list was from which permit was derived.
 	currency Currency
 	// operates is set if the call may change the cluster.
 	operates bool

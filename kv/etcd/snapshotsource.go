@@ -21,7 +21,7 @@ const replicaPatience, replicaPoll = 2 * time.Second, 50 * time.Millisecond
 
 var errNoReplica = errors.New("this node has no replica of the keyspace, and cannot reach its leader: use another node")
 
-// Replica is what a node had stored of a keyspace at one moment.
+// Replica is a point-in-time view of a node's own copy of a keyspace.
 type Replica struct {
 	*keyspace.Contents
 	// Index is the applied index of the partition.

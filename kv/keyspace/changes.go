@@ -143,7 +143,7 @@ func (r *changeReader) readBlock(b *indexBlock, end position) error {
 }
 
 // examine passes a change whose record has the given size, or ends the page before it. It reports
-// whether the page goes on.
+// whether the page has room for more.
 func (r *changeReader) examine(c *change, size int) bool {
 	at := c.head.at
 	pages := max(r.examined/r.size, r.passed/historyPageBytes, r.selected/pageBytes)

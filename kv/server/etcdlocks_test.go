@@ -255,11 +255,15 @@ func TestEtcdLockNoticesARestoreAndADrop(t *testing.T) {
 		require.EqualValues(t, 1, must(leaders()).Lease)
 		_, err := leaders()
 		requireStatus(t, err, codes.Unavailable, "has been restored")
-		require.EqualValues(t, 3, must(l.observe()()).Lease)
+		leaders = l.observe()
+		require.EqualValues(t, 3, must(leaders()).Lease)
 
 		send(&etcdpb.Command{Drop: true})
 		requireStatus(t, dropped.result(), codes.Unknown, "session is expired")
 		require.NoError(t, l.lock(5).result())
+		_, err = leaders()
+		requireStatus(t, err, codes.Unavailable, "or dropped")
+		require.EqualValues(t, 5, must(l.observe()()).Lease)
 	})
 }
 

@@ -20,7 +20,7 @@ const (
 )
 
 const (
-	// pageSize is that of the files that this package writes.
+	// pageSize is the size of a page in the files that this package writes.
 	pageSize = 4096
 	// A leaf takes further pages until no more than this share of it is unused. The size of the file
 	// counts against the quota of the etcd that is restored from it.
