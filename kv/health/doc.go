@@ -25,7 +25,8 @@
 //	         without it: it neither leads them nor takes their entries, and their leaders keep no
 //	         log for it. A node whose disk is about to be full withdraws from all groups that can
 //	         do without it. In the others it leads and takes entries, since nothing could be
-//	         deleted otherwise. It takes no Raft snapshots.
+//	         deleted otherwise. A replica that catches up, from the log or from a Raft snapshot,
+//	         takes no more between two measurements than the disk has room for.
 //	HEALTH-7 A node that finds damage in data that nobody has needed gives up its data only while
 //	         each group in which it votes has a sound majority without it. Until then it keeps
 //	         serving.

@@ -47,6 +47,9 @@ const (
 	settleFor = time.Second
 	// maxExhausted bounds the free space of an exhausted node. It is less than the ballast.
 	maxExhausted = 48 << 20
+	// entryCopies is how often an entry can be on the disk: in the log, in the engine, and in a
+	// compaction.
+	entryCopies = 3
 )
 
 // Space knows which nodes are short of disk space, and decides what may still be written. The zero
@@ -67,6 +70,10 @@ type Space struct {
 	shortSince env.Instant
 	// heard has the time of each node's last announcement, while any node is short.
 	heard map[env.NodeID]env.Instant
+	// recentlyAdmitted counts the bytes that admit has let in since periodBegan, and earlierAdmitted
+	// those of the period before. A measurement may not include them yet.
+	recentlyAdmitted, earlierAdmitted uint64
+	periodBegan                       env.Instant
 }
 
 type shortNode struct {
@@ -82,6 +89,11 @@ func (s *Space) Measured(now env.Instant, self env.NodeID, free, reserve uint64)
 	s.measured = true
 	s.free = free
 	s.reserve = reserve
+	if now.Sub(s.periodBegan) >= settleFor {
+		s.earlierAdmitted = s.recentlyAdmitted
+		s.recentlyAdmitted = 0
+		s.periodBegan = now
+	}
 	before := s.Own()
 	measured := s.judge(before)
 	switch {
@@ -103,7 +115,7 @@ func (s *Space) Measured(now env.Instant, self env.NodeID, free, reserve uint64)
 
 func (s *Space) judge(before Shortage) Shortage {
 	switch {
-	case s.free < min(s.reserve/8, maxExhausted):
+	case s.free < s.exhaustedAt():
 		return Exhausted
 	case s.free < s.reserve/2:
 		return Critical
@@ -112,6 +124,9 @@ func (s *Space) judge(before Shortage) Shortage {
 	}
 	return NoShortage
 }
+
+// exhaustedAt returns the free bytes below which a node is Exhausted.
+func (s *Space) exhaustedAt() uint64 { return min(s.reserve/8, maxExhausted) }
 
 // resumeAt returns the free bytes that end a shortage. They exceed the reserve, so that the state
 // does not change with each segment of the log.
@@ -206,14 +221,43 @@ func (s *Space) Withdraws(id env.NodeID, voters []env.NodeID) bool {
 	return false
 }
 
-// TakesSnapshot reports whether this node stores another chunk of a Raft snapshot for a group
-// (HEALTH-6). Even a replica that has withdrawn tries, since the snapshot may be much smaller than
-// the data that it replaces. If the snapshot does not fit, its chunks are deleted again.
-func (s *Space) TakesSnapshot(voters []env.NodeID) bool {
-	if s.Withdraws(s.self, voters) {
-		return s.free >= s.reserve/4
+// AdmitChunk reports whether this node stores another chunk of a Raft snapshot for a group, and
+// counts it if so (HEALTH-6). Even a replica that has withdrawn tries, since the snapshot may be
+// much smaller than the data that it replaces. If the snapshot does not fit, its chunks are deleted
+// again.
+func (s *Space) AdmitChunk(bytes int, voters []env.NodeID) bool {
+	if s.reserve == 0 {
+		return true
 	}
-	return s.Own() != Exhausted
+	floor := s.exhaustedAt()
+	if s.Withdraws(s.self, voters) {
+		floor = s.reserve / 4
+	}
+	return s.Own() != Exhausted && s.admit(uint64(bytes), floor)
+}
+
+// AdmitCommitted is AdmitChunk for an append whose entries are already committed. It only slows the
+// replica down, since its group may need it.
+func (s *Space) AdmitCommitted(bytes int) bool {
+	if s.reserve == 0 {
+		return true
+	}
+	stored := entryCopies * uint64(bytes)
+	if s.recentlyAdmitted+s.earlierAdmitted == 0 {
+		s.recentlyAdmitted = stored
+		return true
+	}
+	return s.admit(stored, s.exhaustedAt())
+}
+
+// admit counts data with which a replica catches up, if that leaves floor bytes free. The leader of
+// each group can send a whole window of such data between two measurements.
+func (s *Space) admit(bytes, floor uint64) bool {
+	if s.free < floor+s.recentlyAdmitted+s.earlierAdmitted+bytes {
+		return false
+	}
+	s.recentlyAdmitted += bytes
+	return true
 }
 
 // hasRoom reports whether a node is known to be running, and to have its whole reserve. It must

@@ -4,6 +4,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -21,16 +22,28 @@ func (n *Node) receiveRaft(now env.Instant, from env.NodeID, payload []byte) boo
 		n.control.Rejoiner.CorrectStore(now, from, &m)
 		return false
 	}
-	if m.Type == raft.MsgAppend && m.Group != placement.MetaGroup && r.Membership().Withdrawn() {
-		// The leader takes the append for lost (HEALTH-6). A response to an empty one would make it
-		// send its whole window of entries again.
-		return true
+	if m.Type == raft.MsgAppend && m.Group != placement.MetaGroup && !n.admitAppend(r, &m, len(payload)) {
+		return true // The leader takes the append for lost.
 	}
 	if r.Raft().Quiescent() {
 		n.liveness.wakeIfSilent(now, n.groups.get(m.Group))
 	}
 	n.groups.Use(r).Receive(now, m)
 	return true
+}
+
+// admitAppend reports whether the disk has room for an append of this size (HEALTH-6).
+func (n *Node) admitAppend(r *replica.Replica, m *raft.Message, bytes int) bool {
+	if r.Membership().Withdrawn() {
+		// The leader must learn how far the replica is behind, or it would never offer a snapshot.
+		// But after any success, it would send its whole window of entries again.
+		term, _ := r.Raft().TermAt(m.LogIndex)
+		isRejected := m.LogIndex > r.Raft().Commit() && term != m.LogTerm
+		return isRejected
+	}
+	// The leader bounds how many entries it has not committed, but not how far a replica is behind.
+	catchesUp := len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].Index <= m.Commit
+	return !catchesUp || n.disk.space.AdmitCommitted(bytes)
 }
 
 // receiveHash passes on the state hash of another replica.
@@ -69,7 +82,7 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 	if r == nil {
 		return false
 	}
-	if space := n.disk.space; space.Short && !space.TakesSnapshot(r.Membership().VoterNodes()) {
+	if !n.disk.space.AdmitChunk(len(m.Chunk.Data), r.Membership().VoterNodes()) {
 		return true // The sender tries again later (HEALTH-6).
 	}
 	n.groups.Use(r).SnapshotReceiver().Chunk(now, &m.Chunk)

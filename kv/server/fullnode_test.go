@@ -82,6 +82,25 @@ func TestAFullNodeCatchesUpAfterDeletions(t *testing.T) {
 	})
 }
 
+// HEALTH-6. The leader does not change, so only the follower can tell it that appends are lost.
+func TestAFullFollowerIsOfferedASnapshot(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	inVirtualTime(t, func(t *testing.T) {
+		const size, reserve = 4 * smallDisk, smallDisk
+		d := onSmallDisks(t, 1, 0, size, size, size)
+		follower := env.NodeID(d.status(1).Groups[0].LeaderNode%3 + 1)
+		d.disks[follower].SetCapacity(d.disks[follower].Used() + reserve*7/16)
+		time.Sleep(5 * time.Second)
+		before := d.status(follower).Groups[0].Applied
+		for written := 0; written < reserve/2; written += 64 << 10 {
+			must(d.native.Put(t.Context(), []byte("overwritten"), d.value(64<<10)))
+			time.Sleep(10 * time.Millisecond)
+		}
+		d.withinAMinute("the follower gets a snapshot", func() bool { return d.status(follower).Groups[0].Applied > before })
+		require.True(t, d.anyFull())
+	})
+}
+
 // HEALTH-5. With growth, the full node would soon be needed and unable to go on.
 func TestAFullNodeAndAStoppedOneOnlyStopGrowth(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

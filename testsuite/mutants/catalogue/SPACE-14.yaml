@@ -7,6 +7,6 @@ directed:
   run: TestAFullNodeCatchesUpAfterDeletions
 edits:
   - package: kv/health
-    func: Space.TakesSnapshot
-    old: 'return s.free >= s.reserve/4'
+    func: Space.AdmitChunk
+    old: 'floor = s.reserve / 4'
     new: 'return false'
