@@ -42,6 +42,7 @@ type Pebble struct {
 	room      room
 	huge      hugeValues
 	gaps      gapIndex
+	manifest  atomic.Pointer[manifestPrefix]
 
 	// applied counts the applied batches, and flushed counts those that are known to be durable.
 	applied, flushed atomic.Uint64
@@ -85,7 +86,7 @@ func (p *Pebble) open(files env.FS) error {
 		return err
 	}
 	p.room.fs = pebbleFS(files)
-	fs := markerFS{tableFS{roomFS{p.room.fs, p}, p.opts.RandomReads}}
+	fs := markerFS{manifestFS{tableFS{roomFS{p.room.fs, p}, p.opts.RandomReads}, &p.manifest}}
 	lock, err := pebble.LockDirectory(p.dir, fs)
 	if err != nil {
 		return fmt.Errorf("the data directory is in use by another process, or cannot be locked; "+
@@ -115,7 +116,14 @@ func (p *Pebble) openLocked(fs vfs.FS) error {
 		if err := p.db.Close(); err != nil {
 			return fmt.Errorf("close after creation: %w", err)
 		}
+		return p.openDB(fs)
 	}
+	// This manifest stays in use until the first flush.
+	manifest, err := readManifest(fs, desc.ManifestFilename, math.MaxInt64)
+	if err != nil {
+		return readError(err)
+	}
+	p.manifest.Store(manifest)
 	return p.openDB(fs)
 }
 

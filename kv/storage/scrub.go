@@ -11,13 +11,16 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Scrub verifies the checksums of the tables that exist when it is called. It returns an error that
-// wraps env.ErrCorrupt for the first damage that it finds, which does not stop the engine. It reads
-// through files, which must show the engine's files, and bypasses the engine's cache. It must
+// Scrub verifies the manifest, and the tables that exist when it is called. It returns an error
+// that wraps env.ErrCorrupt for the first damage that it finds, which does not stop the engine. It
+// reads through files, which must show the engine's files, and bypasses the engine's cache. It must
 // return before Close is called.
 func (p *Pebble) Scrub(files env.FS) error {
 	if err := p.failure(); err != nil {
 		return err
+	}
+	if err := p.verifyManifest(pebbleFS(files)); err != nil {
+		return fmt.Errorf("storage: %w", readError(err))
 	}
 	tables, err := p.tables()
 	if err != nil {
