@@ -92,8 +92,9 @@ func TestAFullFollowerIsOfferedASnapshot(t *testing.T) {
 		d.disks[follower].SetCapacity(d.disks[follower].Used() + reserve*7/16)
 		time.Sleep(5 * time.Second)
 		before := d.status(follower).Groups[0].Applied
-		for written := 0; written < reserve/2; written += 64 << 10 {
-			must(d.native.Put(t.Context(), []byte("overwritten"), d.value(64<<10)))
+		// The leader compacts these entries, but they all fit into its window for the follower.
+		for range 30 {
+			must(d.native.Put(t.Context(), []byte("overwritten"), d.value(200<<10)))
 			time.Sleep(10 * time.Millisecond)
 		}
 		d.withinAMinute("the follower gets a snapshot", func() bool { return d.status(follower).Groups[0].Applied > before })
