@@ -77,8 +77,12 @@ func TestAFullNodeCatchesUpAfterDeletions(t *testing.T) {
 		}
 		require.True(t, d.anyFull())
 		d.deleteBelow("data/g")
-		time.Sleep(5 * time.Minute) // The snapshots from before the deletions time out.
-		d.withinAMinute("the node catches up", func() bool { return !d.anyFull() && d.caughtUp(3) })
+		recovered := func() bool { return !d.anyFull() && d.caughtUp(3) }
+		// Snapshots from before the deletions may have to time out first.
+		for began := time.Now(); !recovered() && time.Since(began) < 5*time.Minute; {
+			time.Sleep(time.Second)
+		}
+		d.withinAMinute("the node catches up", recovered)
 	})
 }
 
