@@ -5,7 +5,6 @@ origin: own
 source: no system in particular
 testbed: in-process
 oracles: [cut-off]
-plan: PORT-07
 edits:
   - package: kv/etcd
     func: space.follow
