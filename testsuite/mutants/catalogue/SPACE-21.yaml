@@ -5,6 +5,8 @@ source: "Holdfast e9417378"
 directed:
   package: ./kv/server
   run: TestAFullFollowerIsOfferedASnapshot
+specification:
+  class: not-safety
 edits:
   - package: kv/node
     func: Node.admitAppend
