@@ -152,7 +152,7 @@ func TestAFailedEngineDoesNotSpin(t *testing.T) {
 		e := openPebble(t, countedCreations{disk.Mount(), &created}, dataDir, smallReserve)
 		defer e.Close()
 		apply(t, e, func(b env.Batch) { b.Set(largeKey(0), make([]byte, 20<<10)) })
-		disk.SetCapacity(disk.Used())
+		disk.SetCapacity(1) // Not even the deletion of obsolete files makes room.
 		require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
 		time.Sleep(time.Second)
 		require.Less(t, created.Load(), int64(200))
