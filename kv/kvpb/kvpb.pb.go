@@ -1656,7 +1656,11 @@ type Response struct {
 	Contended bool `protobuf:"varint,70,opt,name=contended,proto3" json:"contended,omitempty"`
 	// lock_place answers Request.lock_query, and replaces the pairs of a SCAN. A node may ignore the
 	// query, as nodes of older versions always do. The client then has to scan the queue.
-	LockPlace     *LockPlace `protobuf:"bytes,80,opt,name=lock_place,json=lockPlace,proto3" json:"lock_place,omitempty"`
+	LockPlace *LockPlace `protobuf:"bytes,80,opt,name=lock_place,json=lockPlace,proto3" json:"lock_place,omitempty"`
+	// held_ms is the time in milliseconds from the arrival of a request with timeout_ms until its
+	// response. The rest of the latency was spent in the connection. Nodes of older versions do not
+	// set it.
+	HeldMs        uint64 `protobuf:"varint,90,opt,name=held_ms,json=heldMs,proto3" json:"held_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1913,6 +1917,13 @@ func (x *Response) GetLockPlace() *LockPlace {
 		return x.LockPlace
 	}
 	return nil
+}
+
+func (x *Response) GetHeldMs() uint64 {
+	if x != nil {
+		return x.HeldMs
+	}
+	return 0
 }
 
 // RangeRead selects the keys k with from <= k < to in some partitions. An empty to means no end.
@@ -4045,7 +4056,9 @@ type SnapshotProgress struct {
 	Bytes   uint64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Chunks  uint64 `protobuf:"varint,6,opt,name=chunks,proto3" json:"chunks,omitempty"`
 	// resumed counts how often the transfer continued after an interruption.
-	Resumed       uint64 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`
+	Resumed uint64 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`
+	// repeated, on the sender, counts the snapshots that the peer has needed shortly before this one.
+	Repeated      uint64 `protobuf:"varint,8,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4125,6 +4138,13 @@ func (x *SnapshotProgress) GetChunks() uint64 {
 func (x *SnapshotProgress) GetResumed() uint64 {
 	if x != nil {
 		return x.Resumed
+	}
+	return 0
+}
+
+func (x *SnapshotProgress) GetRepeated() uint64 {
+	if x != nil {
+		return x.Repeated
 	}
 	return 0
 }
@@ -7993,7 +8013,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18Z \x01(\rR\ttimeoutMs\x12\x16\n" +
-	"\x06resent\x18[ \x01(\bR\x06resent\"\xb9\b\n" +
+	"\x06resent\x18[ \x01(\bR\x06resent\"\xd2\b\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -8029,7 +8049,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05range\x18> \x01(\v2\x18.holdfast.v1.RangeResultR\x05range\x12\x1c\n" +
 	"\tcontended\x18F \x01(\bR\tcontended\x125\n" +
 	"\n" +
-	"lock_place\x18P \x01(\v2\x16.holdfast.v1.LockPlaceR\tlockPlace\"\xfd\x01\n" +
+	"lock_place\x18P \x01(\v2\x16.holdfast.v1.LockPlaceR\tlockPlace\x12\x17\n" +
+	"\aheld_ms\x18Z \x01(\x04R\x06heldMs\"\xfd\x01\n" +
 	"\tRangeRead\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\fR\x02to\x12\x1e\n" +
@@ -8197,7 +8218,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05store\x18\b \x01(\x04R\x05store\x12#\n" +
 	"\ralso_outgoing\x18\t \x01(\bR\falsoOutgoing\x12!\n" +
 	"\fthen_learner\x18\n" +
-	" \x01(\bR\vthenLearner\"\xb2\x01\n" +
+	" \x01(\bR\vthenLearner\"\xce\x01\n" +
 	"\x10SnapshotProgress\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\x04R\x04peer\x12\x18\n" +
 	"\asending\x18\x02 \x01(\bR\asending\x12\x14\n" +
@@ -8205,7 +8226,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\x90\b\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\x12\x1a\n" +
+	"\brepeated\x18\b \x01(\x04R\brepeated\"\x90\b\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
