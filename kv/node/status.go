@@ -96,7 +96,7 @@ func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 	for _, t := range r.Transfers() {
 		g.Snapshots = append(g.Snapshots, &kvpb.SnapshotProgress{
 			Peer: t.Peer.Node(), Sending: t.Sending, Index: t.Mark.Index, Term: t.Mark.Term, Bytes: t.Bytes, Chunks: t.Chunks,
-			Resumed: t.Resumed,
+			Resumed: t.Resumed, Repeated: t.Repeated,
 		})
 	}
 	return g

@@ -218,7 +218,7 @@ func note(g *kvpb.GroupStatus, m *kvpb.GroupMember, st *kvpb.NodeStatus) string 
 	}
 	for _, t := range g.Snapshots {
 		if t.Sending && t.Peer == m.Node {
-			return fmt.Sprintf("receiving the snapshot of entry %d: %s bytes so far", t.Index, style.Count(int64(t.Bytes)))
+			return snapshotNote(t)
 		}
 	}
 	if st.GetFailure() != "" {
@@ -234,6 +234,14 @@ func note(g *kvpb.GroupStatus, m *kvpb.GroupMember, st *kvpb.NodeStatus) string 
 		}
 	}
 	return ""
+}
+
+func snapshotNote(t *kvpb.SnapshotProgress) string {
+	text := fmt.Sprintf("receiving the snapshot of entry %d: %s bytes so far", t.Index, style.Count(int64(t.Bytes)))
+	if t.Repeated > 0 {
+		text += fmt.Sprintf(" (copy %d in a row: the writes may be faster than the copy, or a disk may be full)", t.Repeated+1)
+	}
+	return text
 }
 
 func health(s *kvpb.NodeStatus) string {
