@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 	"github.com/holdfastdb/holdfast/kv/replica"
 )
 
@@ -15,7 +16,7 @@ import (
 // a few entries. A replica has only one apply job at a time, so that job may run on any lane
 // (NODE-18).
 type applyLanes struct {
-	host   env.Executor
+	host   applyHost
 	groups *groups
 	tuning *Tuning
 	// gathering is set while the groups take their turn, and jobs holds their apply jobs.
@@ -23,14 +24,22 @@ type applyLanes struct {
 	jobs      []*replicaJob
 	// busy counts the unfinished batches of each lane.
 	busy []int
+	// began is when each lane began its current batch, and delay is the fixed part of that time.
+	began []env.Instant
+	delay flow.FixedDelay
 	// progressed is set when a batch has run. movedAt is when stuckFor last found it set, or found an
 	// idle lane.
 	progressed bool
 	movedAt    env.Instant
 }
 
-func newApplyLanes(host env.Executor, groups *groups, lanes int, tuning *Tuning) applyLanes {
-	return applyLanes{host: host, groups: groups, tuning: tuning, busy: make([]int, lanes)}
+type applyHost interface {
+	env.Executor
+	Now() env.Instant
+}
+
+func newApplyLanes(host applyHost, groups *groups, lanes int, tuning *Tuning) applyLanes {
+	return applyLanes{host: host, groups: groups, tuning: tuning, busy: make([]int, lanes), began: make([]env.Instant, lanes)}
 }
 
 // Submit implements replica.Node.
@@ -58,7 +67,7 @@ func (a *applyLanes) gather() { a.gathering = true }
 
 // submit divides the gathered jobs among the idle lanes. If no lane is idle, the least busy one
 // gets them all.
-func (a *applyLanes) submit() {
+func (a *applyLanes) submit(now env.Instant) {
 	a.gathering = false
 	if len(a.jobs) == 0 {
 		return
@@ -80,12 +89,22 @@ func (a *applyLanes) submit() {
 		}
 		a.tuning.Observer.If(limit.LaneOperations, n < len(jobs))
 		lane := slices.Index(a.busy, slices.Min(a.busy))
-		a.busy[lane]++
-		a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: slices.Clone(jobs[:n]), lanes: a, lane: lane})
+		if a.delay.StartsEmptyJob(now) {
+			a.start(now, lane, nil)
+		}
+		a.start(now, lane, slices.Clone(jobs[:n]))
 		jobs, total = jobs[n:], total-size
 	}
 	clear(a.jobs)
 	a.jobs = a.jobs[:0]
+}
+
+func (a *applyLanes) start(now env.Instant, lane int, jobs []*replicaJob) {
+	if a.busy[lane] == 0 {
+		a.began[lane] = now
+	}
+	a.busy[lane]++
+	a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: jobs, lanes: a, lane: lane})
 }
 
 // applyBatch runs the apply jobs of several replicas, one after the other.
@@ -108,6 +127,9 @@ func (b *applyBatch) Run() {
 
 // Done implements env.Job.
 func (b *applyBatch) Done() {
+	now := b.lanes.host.Now()
+	b.lanes.delay.Observe(now.Sub(b.lanes.began[b.lane]), len(b.jobs) == 0)
+	b.lanes.began[b.lane] = now
 	b.lanes.progressed = true
 	for _, j := range b.jobs[:b.ran] {
 		j.Done()

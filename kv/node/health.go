@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/replica"
 )
 
 // stallTimeouts is the number of election timeouts after which a job that has not finished makes
@@ -89,7 +90,7 @@ func (h *healthCheck) probePeers() {
 			to := env.NodeID(member.Node())
 			if !slices.Contains(done, to) && !h.isRemoved(to) {
 				done = append(done, to)
-				h.host.Send(to, env.ChannelControl, envelope.AppendProbe(nil, probe))
+				h.send(to, probe)
 			}
 		}
 	}
@@ -103,9 +104,24 @@ func (h *healthCheck) receive(now env.Instant, from env.NodeID, payload []byte) 
 	if err != nil {
 		return false
 	}
+	if m.Kind == envelope.KindSyncTime {
+		h.monitor.ReceiveSyncTime(from, m.SyncTime)
+		return true
+	}
 	response := h.monitor.Receive(now, from, m.Probe)
 	if !m.Probe.Response {
-		h.host.Send(from, env.ChannelControl, envelope.AppendProbe(nil, response))
+		h.send(from, response)
 	}
 	return true
+}
+
+func (h *healthCheck) send(to env.NodeID, probe health.Probe) {
+	h.host.Send(to, env.ChannelControl, envelope.AppendProbe(nil, probe))
+	h.host.Send(to, env.ChannelControl, envelope.AppendSyncTime(nil, h.monitor.Sync.Value()))
+}
+
+// fixedDelay returns the part of the latency of a replica's requests that their number does not
+// change (FLOW-3).
+func (h *healthCheck) fixedDelay(r *replica.Replica) time.Duration {
+	return h.monitor.QuorumSyncTime(r.Membership().VoterNodes) + r.Raft().RoundTrip() + h.applies.delay.Value()
 }

@@ -1,19 +1,10 @@
 package core
 
-import (
-	"time"
+import "github.com/holdfastdb/holdfast/kv/env"
 
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/kvpb"
-)
-
-// These sizes are in units of Config.LargeBytes.
-const (
-	// minWindow and maxWindow are the limits of a send window.
-	minWindow, maxWindow = 16, 256
-	// unitsPerTimeout is the size that extends the timeout of a request by another AttemptTimeout.
-	unitsPerTimeout = 4
-)
+// unitsPerTimeout is the size that extends the timeout of a request by another AttemptTimeout, in
+// units of Config.LargeBytes.
+const unitsPerTimeout = 4
 
 // measure sets largeBytes if the operation is a write of at least threshold bytes, and smallBytes
 // if it is another write.
@@ -34,34 +25,44 @@ func (o *op) measure(threshold int) {
 	}
 }
 
-// window limits the bytes of large writes in flight to one endpoint. Like a TCP congestion window,
-// it grows while responses are fast, and shrinks when they are late or missing.
+// window counts the bytes of large writes in flight to one endpoint.
 type window struct {
-	limit, used int
+	used int
 	// reserved is set while a write waits for room, which later writes must not take.
 	reserved bool
 }
 
 // sendWindows maintains the send window of each endpoint.
 type sendWindows struct {
-	cfg       *Config
 	endpoints *endpointSet
+	linkOf    func(ep int) *linkWindow
 
-	// changed is set when something has happened that may let a paced write continue.
+	// changed is set when something has happened that may let a paced write continue. Otherwise one
+	// may continue at wakeAt, when its connection has room.
 	changed bool
+	wakeAt  env.Instant
 }
 
 // hasRoom reports whether another large write may be sent to the endpoint. An empty window always
-// has room for one.
-func (s *sendWindows) hasRoom(ep int) bool {
+// has room for one. Further ones leave the connection to the small requests that wait for it.
+func (s *sendWindows) hasRoom(now env.Instant, o *op, ep int) bool {
 	w := &s.endpoints.all[ep].window
-	return w.used == 0 || !w.reserved && w.used < max(w.limit, minWindow*s.cfg.LargeBytes)
+	link := s.linkOf(ep)
+	if w.used == 0 || w.reserved || w.used >= maxWriteBytes || link.waiting.n > 0 {
+		return w.used == 0
+	}
+	roomAt := link.emptyAt.Add(-o.queueing())
+	if now < roomAt {
+		s.wakeAt = min(s.wakeAt, roomAt)
+	}
+	return now >= roomAt
 }
 
 // reserve keeps later writes from overtaking a write that waits for the endpoint's window.
 func (s *sendWindows) reserve(ep int) { s.endpoints.all[ep].window.reserved = true }
 
 func (s *sendWindows) clearReservations() {
+	s.wakeAt = env.Never
 	for i := range s.endpoints.all {
 		s.endpoints.all[i].window.reserved = false
 	}
@@ -83,29 +84,6 @@ func (s *sendWindows) release(o *op) {
 	}
 }
 
-// observe adjusts an endpoint's window after the response to a large write of the given size.
-func (s *sendWindows) observe(ep, size int, latency time.Duration, code kvpb.Code) {
-	switch {
-	case size == 0:
-	case code == kvpb.Code_OK, code == kvpb.Code_CONDITION_FAILED:
-		s.adjust(ep, size, latency)
-	case code == kvpb.Code_OVERLOADED:
-		s.adjust(ep, size, s.cfg.AttemptTimeout)
-	}
-}
-
-// adjust adapts an endpoint's window to the latency of a large write. It ignores a size of 0.
-func (s *sendWindows) adjust(ep, size int, latency time.Duration) {
-	w, unit := &s.endpoints.all[ep].window, s.cfg.LargeBytes
-	switch {
-	case size == 0:
-	case latency < s.cfg.AttemptTimeout/8:
-		w.limit = min(max(w.limit, minWindow*unit)+size, maxWindow*unit)
-	case latency > s.cfg.AttemptTimeout/2:
-		w.limit /= 2
-	}
-}
-
 // pacer makes large writes wait for a confirmed leader and for room in its send window (CORE-18).
 // If they were all sent at once, they would delay each other and every small request until attempts
 // time out. Each attempt would then be retried, and the connection would carry only duplicates.
@@ -118,8 +96,8 @@ type pacer struct {
 }
 
 // canSend reports whether a large write can be sent now.
-func (p *pacer) canSend(o *op) bool {
-	return p.endpoints.hasConfirmedLeader(o.group) && p.windows.hasRoom(o.group.leader.ep)
+func (p *pacer) canSend(now env.Instant, o *op) bool {
+	return p.endpoints.hasConfirmedLeader(o.group) && p.windows.hasRoom(now, o, o.group.leader.ep)
 }
 
 // hold makes a large write wait until it can be sent.
@@ -154,7 +132,7 @@ func (p *pacer) resume(now env.Instant) {
 	p.windows.clearReservations()
 	for o := p.ops.lists[paced].head; o != nil; {
 		next := o.next
-		if o.sessionLost() || p.canSend(o) {
+		if o.sessionLost() || p.canSend(now, o) {
 			p.dispatcher.dispatch(now, o)
 		} else {
 			p.prepare(now, o.group)

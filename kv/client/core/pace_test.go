@@ -42,39 +42,33 @@ func TestLargeWriteGoesToTheLeaderOnly(t *testing.T) {
 	require.Equal(t, OK, s.completion().Outcome)
 }
 
-// CORE-18: large writes in flight are limited, and the limit grows while responses are fast. Small
-// writes are not held up.
+// CORE-18: large writes in flight are limited to what their connection carries, and at most to
+// maxWriteBytes. Small writes are not held up.
 func TestLargeWritesHaveAWindow(t *testing.T) {
 	s := withSession(t, 1, nil)
-	for range 10 {
+	s.c.resetLink(0) // The first responses have taken no time.
+	for range 20 {
 		s.large()
 	}
-	require.Equal(t, 1, len(s.sent))
+	first := s.next()
+	require.Empty(t, s.sent)
 	s.put()
-	require.Equal(t, 2, len(s.sent), "a small one does not wait")
-	s.code(s.sent[1], kvpb.Code_OK)
-	s.sent = s.sent[:1]
-	s.code(s.next(), kvpb.Code_OK)
-	require.Equal(t, 2, len(s.sent))
-	s.code(s.next(), kvpb.Code_OK)
-	s.code(s.next(), kvpb.Code_OK)
-	require.Equal(t, 4, len(s.sent))
-	s.now = s.now.Add(600 * time.Millisecond)
-	s.code(s.next(), kvpb.Code_OK)
-	s.code(s.next(), kvpb.Code_OK)
-	require.Equal(t, 2, len(s.sent), "it shrinks")
-	attempts := s.sent
-	s.sent = nil
-	s.wait(4 * time.Second)
-	require.Zero(t, len(s.sent), "a large one may take longer")
+	small := s.next()
+
+	s.now = s.now.Add(100 * time.Millisecond)
+	s.code(first, kvpb.Code_OK)
+	s.code(small, kvpb.Code_OK)
+	require.Len(t, s.sent, 3, "each takes 100 ms in the connection")
+	s.wait(100 * time.Millisecond)
+	require.Len(t, s.sent, 4)
 	s.wait(2 * time.Second)
-	require.Equal(t, 1, len(s.sent), "and is then sent again, alone")
-	require.Contains(t, []uint64{attempts[0].Request.Seq, attempts[1].Request.Seq}, s.sent[0].Request.Seq)
+	require.Len(t, s.sent, maxWriteBytes>>20, "a large one may take longer than AttemptTimeout")
 }
 
 // A queued operation ends at its deadline, and makes room when it is cancelled.
 func TestPacedWritesEnd(t *testing.T) {
 	s := withSession(t, 1, nil)
+	s.c.resetLink(0)
 	s.large()
 	first := s.next()
 	s.submit(Op{Kind: Put, Key: []byte("k"), Value: make([]byte, 1<<20), Deadline: s.now.Add(time.Second)})

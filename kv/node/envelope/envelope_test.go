@@ -90,6 +90,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendLevelRequest(nil, 2))
 	f.Add(AppendReadiness(nil, Readiness{Store: 300, Supported: 2, Accepted: 1, Lowest: 1}))
 	f.Add(AppendShortage(nil, health.Critical))
+	f.Add(AppendSyncTime(nil, 400))
 	f.Add(AppendProbe(nil, health.Probe{Response: true, Sent: 300, Delay: 5}))
 	f.Add(AppendComplaint(nil, &placement.Complaint{Store: 300, Own: placement.Full, Unreachable: []uint64{2, 5}}))
 	f.Add(AppendPing(nil, true))
@@ -152,6 +153,8 @@ func reencode(d *Message) []byte {
 		return AppendRoom(nil, d.Room)
 	case d.Kind == KindDigest:
 		return AppendDigestOrder(nil, d.Digest)
+	case d.Kind == KindSyncTime:
+		return AppendSyncTime(nil, d.SyncTime)
 	case d.Kind == KindProbe:
 		return AppendProbe(nil, d.Probe)
 	case d.Kind == KindTxn:
