@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
@@ -40,7 +41,7 @@ func (l *loadTrial) burst() error {
 	return errors.Join(burst.require("in the burst", 100), beside.require("beside the burst", 100), l.requireIsolation(terms))
 }
 
-// overload offers three times the capacity, of which the cluster must keep using 70 % well. That
+// overload offers three times the capacity, of which the cluster must keep using 80 % well. That
 // must also hold beside a few patient callers, such as the node itself.
 func (l *loadTrial) overload() error {
 	terms := l.terms()
@@ -55,8 +56,8 @@ func (l *loadTrial) overload() error {
 	l.offerFor(l.timeout, 300)
 	return errors.Join(
 		l.requireRecovery(),
-		overloaded.require("at three times the capacity", 70/3),
-		mixed.require("in an overload with mixed timeouts", 70/3),
+		overloaded.require("at three times the capacity", 80/3),
+		mixed.require("in an overload with mixed timeouts", 80/3),
 		l.requireIsolation(terms),
 		reported,
 	)
@@ -104,8 +105,11 @@ func (l *loadTrial) slowMachines() error {
 			defer n.brakes.release(n.brakes.apply(env.LaneWAL, delay))
 		}
 	}
-	l.offerFor(15*time.Second, 30) // until the windows have adapted
-	served := l.offerFor(8*time.Second, 30).require("on slow "+l.slowPart, 90)
+	// A small reserve bounds the writes in flight. Half of the rate that it allows is offered.
+	inFlight := l.reserve / node.UnmeasuredShare / int64(l.valueBytes)
+	percent := min(30, int(100*inFlight*int64(l.perCall)/int64(4*delay)))
+	l.offerFor(15*time.Second, percent) // until the windows have adapted
+	served := l.offerFor(8*time.Second, percent).require("on slow "+l.slowPart, 90)
 
 	// A sudden change of latency may cause elections, and so cost a lease. A backup must not.
 	ctx, cancel := context.WithCancel(context.Background())
@@ -114,7 +118,7 @@ func (l *loadTrial) slowMachines() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(served, l.maintain("backup", 30), holder.checkLease())
+	return errors.Join(served, l.maintain("backup", percent), holder.checkLease())
 }
 
 // hangManifests blocks the syncs of all manifests for as long as the memtables have room, and takes

@@ -36,10 +36,7 @@ func (l *loadTrial) maintain(task string, percent int) error {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- maintenanceTasks[task](l, ctx) }()
-	for began := time.Now(); len(done) == 0; {
-		if l.relieved && time.Since(began) >= 5*time.Second {
-			percent = 60
-		}
+	for len(done) == 0 {
 		l.offerFor(time.Second, percent)
 	}
 	if err := <-done; err != nil {

@@ -3,11 +3,9 @@ package inprocess
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
 	"runtime"
 	"slices"
 	"testing"
@@ -32,8 +30,6 @@ func TestLoadTrials(t *testing.T) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
 				t.Run(fmt.Sprintf("%s-%s-%d", disturbance, front, seed), func(t *testing.T) {
 					l := drawLoadTrial(seed, disturbance, front)
-					// TestKnownFailures has the same trial without this relief.
-					l.relieved = l.task == "join" && !l.reads
 					l.ownReplica = seed%2 == 0
 					l.requirePass(t)
 				})
@@ -48,6 +44,9 @@ func TestHangingManifestsDelayNoWrites(t *testing.T) {
 	for seed := uint64(1); seed <= loadTrialSeeds(); seed++ {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
+		if seed%2 == 1 {
+			l.reserve = diskReserve // The log is then compacted, and the engine flushed, all the time.
+		}
 		t.Run(fmt.Sprint(seed), l.requirePass)
 	}
 }
@@ -63,6 +62,9 @@ func TestBackupsOfSlowClusters(t *testing.T) {
 				l.slowPart = part
 				l.partitions = 8
 				l.interruptedBackup = true
+				if part == "disks" && seed%2 == 1 {
+					l.reserve = diskReserve
+				}
 				l.requirePass(t)
 			})
 		}
@@ -103,27 +105,17 @@ func TestFloodOfReadsIsPartlyServed(t *testing.T) {
 	}
 }
 
-// Goal: the requirements that Holdfast does not meet yet can be run. About a third of these trials
-// fail, for the reasons in testsuite/testdata/failing/README.md.
-func TestKnownFailures(t *testing.T) {
-	if os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-		t.Skip("set HOLDFAST_KNOWN_FAILURES=1 to run the trials that are known to fail")
-	}
-	for seed := uint64(1); seed <= 8; seed++ {
-		for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
-			t.Run(fmt.Sprintf("join-%s-%d", front, seed), func(t *testing.T) {
-				l := drawLoadTrial(seed, "overload", front)
-				l.task = "join"
-				l.partitions = 4
-				l.disturb = (*loadTrial).overloadWithMaintenance
-				l.requirePass(t)
-			})
-			t.Run(fmt.Sprintf("slow-client-%s-%d", front, seed), func(t *testing.T) {
-				l := drawLoadTrial(seed, "reads", front)
-				l.slowClient = true
-				l.requirePass(t)
-			})
-		}
+// Goal: a new node gets its partitions although writes saturate the links (NODE-42).
+func TestJoinsUnderOverload(t *testing.T) {
+	testsize.Require(t, testsize.Full)
+	fronts := slices.Sorted(maps.Keys(loadedFrontEnds))
+	for seed := uint64(1); seed <= 2*loadTrialSeeds(); seed++ {
+		front := fronts[int(seed)%len(fronts)]
+		l := drawLoadTrial(seed, "overload", front)
+		l.task = "join"
+		l.partitions = 4
+		l.disturb = (*loadTrial).overloadWithMaintenance
+		t.Run(fmt.Sprintf("%s-%d", front, seed), l.requirePass)
 	}
 }
 
@@ -157,8 +149,8 @@ type loadTrial struct {
 	slowClient bool
 	// ownReplica lets a node serve the reads of a keyspace from its own replica.
 	ownReplica bool
-	// relieved ends the overload a few seconds into a maintenance task.
-	relieved bool
+	// reserve is the disk reserve of the nodes.
+	reserve int64
 	// interruptedBackup precedes each backup with one that has paused only one partition.
 	interruptedBackup bool
 
@@ -200,6 +192,7 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 	if disturbance == "burst" {
 		l.timeoutSeconds *= 3
 	}
+	l.reserve = roomyDisk / 4 // the default
 	l.keys = 16
 	l.timeout = time.Duration(l.timeoutSeconds) * time.Second
 	return l
@@ -240,17 +233,13 @@ func (l *loadTrial) plan() *plan.Plan {
 	return p
 }
 
-var trialReserve = flag.Int64("reserve", 0, "the disk reserve of the nodes of load trials in MiB, up to 2048; by default they have none")
-
 func (l *loadTrial) prepare(r *Run) *Activity {
 	l.run = r
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
 		cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: loadedKeyspace, Address: loadedKeyspaceAddress(n)})
 		cfg.RedisTimeout = l.timeout
-		if *trialReserve > 0 {
-			n.Disk.ReportUsage(roomyDisk, roomyDisk)
-			cfg.DiskReserve = *trialReserve << 20
-		}
+		n.Disk.ReportUsage(roomyDisk, roomyDisk)
+		cfg.DiskReserve = l.reserve
 		cfg.Tuning.MemTableBytes = 4 << 20
 	})
 	// Healing waits for the trial, which begins when the plan's own attack is over.

@@ -33,7 +33,7 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan: heal_at is negative")
 	case p.Overtime < 0:
 		return fmt.Errorf("plan: overtime is negative")
-	case p.Costs.LinkBytesPerSecond < 0 || p.Costs.DiskBytesPerSecond < 0 || p.Costs.Record < 0:
+	case min(p.Costs.LinkBytesPerSecond, p.Costs.ClientBytesPerSecond, p.Costs.DiskBytesPerSecond) < 0 || p.Costs.Record < 0:
 		return fmt.Errorf("plan: costs must not be negative")
 	}
 	if err := p.Settings.check(); err != nil {

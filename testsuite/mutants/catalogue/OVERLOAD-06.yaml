@@ -9,5 +9,5 @@ seeds: 70
 edits:
   - package: kv/client/core
     func: Core.send
-    old: 'flow.TimeoutMs(o.giveUpAt().Sub(now))'
-    new: 'flow.TimeoutMs(1 << 60)'
+    old: 'flow.TimeoutMs(o.giveUpAt().Sub(arrival))'
+    new: 'flow.TimeoutMs(1<<60 - arrival.Sub(now))'

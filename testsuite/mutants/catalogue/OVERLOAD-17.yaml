@@ -2,11 +2,11 @@ id: OVERLOAD-17
 title: a client fills a slow connection with writes
 origin: own
 source: "package core, CORE-43"
-directed:
-  package: ./testsuite/inprocess
-  run: TestLoadTrials/overload
+oracles: [liveness/load]
+load: true
+seeds: 300
 edits:
   - package: kv/client/core
-    func: writeWindow.hasRoom
-    old: 'total = minWriteBytes'
-    new: 'total = maxWriteBytes'
+    func: linkWindow.add
+    old: 'headerBytes + o.smallBytes'
+    new: 'headerBytes'

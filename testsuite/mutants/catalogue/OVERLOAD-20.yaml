@@ -1,13 +1,12 @@
 id: OVERLOAD-20
-title: windows that share a resource raise each other's targets
+title: a window takes the duration of full batches for the delay of the machine
 origin: own
 source: "package flow, FLOW-3"
 oracles: [liveness/load]
 load: true
-sharded: true
 seeds: 600
 edits:
   - package: kv/flow
-    func: Window.Observe
-    old: 'w.late = now < w.lateUntil'
-    new: 'w.late = false'
+    func: FixedDelay.Observe
+    old: 'if empty {'
+    new: 'if empty || true {'

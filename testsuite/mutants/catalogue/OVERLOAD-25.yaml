@@ -1,14 +1,14 @@
 id: OVERLOAD-25
-title: an overloaded leader waits forever for the preferred voter to catch up
+title: writes never pause for a follower that stays behind
 origin: own
-source: "Holdfast c365d486; REP-24"
+source: "Holdfast e9417378; REP-24"
 oracles: [liveness/load]
 load: true
-seeds: 70
+seeds: 300
 specification:
   class: not-safety
 edits:
   - package: kv/replica
-    func: Membership.offerLeadership
-    old: 'best == 0'
-    new: 'false'
+    func: Membership.HoldsUpFollower
+    old: 'ms.catchUp.stuck &&'
+    new: 'false &&'

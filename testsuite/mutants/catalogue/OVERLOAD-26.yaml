@@ -4,9 +4,9 @@ origin: own
 source: "package flow, FLOW-3"
 oracles: [liveness/load]
 load: true
-seeds: 70
+seeds: 600
 edits:
   - package: kv/flow
-    func: Window.target
-    old: 'w.timeout*3/4'
-    new: 'lateFor'
+    func: Window.Observe
+    old: 'max(inTime, lowest)'
+    new: 'max(inTime, lowest, highest)'

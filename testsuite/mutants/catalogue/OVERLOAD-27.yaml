@@ -1,12 +1,12 @@
 id: OVERLOAD-27
 title: a client fills a slow connection with the responses to its reads
 origin: own
-source: "package core, CORE-45"
-directed:
-  package: ./testsuite/inprocess
-  run: TestLoadTrials/reads-Go
+source: "package core, CORE-43"
+oracles: [liveness/load]
+load: true
+seeds: 600
 edits:
   - package: kv/client/core
-    func: readWindow.hasRoom
-    old: 'w.limit == 0'
-    new: 'w.limit >= 0'
+    func: linkWindow.add
+    old: 'size += w.readBytes'
+    new: ''

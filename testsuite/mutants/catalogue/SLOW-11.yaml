@@ -1,17 +1,18 @@
 id: SLOW-11
-title: a window takes the latency of a slow machine for load
+title: a window takes the latency of a slow disk for load
 origin: own
-source: "package flow, FLOW-1"
+source: "package flow, FLOW-3"
 oracles: [liveness/load]
 load: true
-sharded: true
-seeds: 600
+seeds: 300
+specification:
+  class: not-safety
 edits:
-  - package: kv/flow
-    func: Window.target
-    old: 'w.base + min(minDelay+delayPerBase*w.base, maxDelay*time.Duration(max(w.Phases, 1)))'
-    new: 'minDelay'
-  - package: kv/flow
-    func: Window.target
-    old: '3*w.base'
-    new: '0'
+  - package: kv/node
+    func: groupCommit.start
+    old: '!c.health.Sync.StartsEmptyJob(now)'
+    new: 'true'
+  - package: kv/node
+    func: groupCommit.Done
+    old: 'len(c.inFlight.records) == 0'
+    new: 'false'

@@ -1,12 +1,12 @@
 id: SLOW-15
-title: a client takes the latency of slow disks for overload
+title: a client takes the latency of slow disks for a full connection
 origin: own
 source: "package core, CORE-43"
 oracles: [liveness/load]
 load: true
-seeds: 70
+seeds: 900
 edits:
   - package: kv/client/core
-    func: op.targetLatency
-    old: 'timeout*3/4'
-    new: '0'
+    func: linkWindow.measure
+    old: '-held'
+    new: '-0*held'

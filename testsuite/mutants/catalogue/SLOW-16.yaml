@@ -1,12 +1,12 @@
 id: SLOW-16
-title: a window stays closed after the machines have become slow
+title: a fast leader takes the latency of its slow followers for load
 origin: own
-source: "package flow, FLOW-1"
+source: "package health, FLOW-3"
 oracles: [liveness/load]
 load: true
-seeds: 70
+seeds: 900
 edits:
-  - package: kv/flow
-    func: Floor.Raise
-    old: 'f.previous = max(f.previous, latency)'
-    new: ''
+  - package: kv/health
+    func: Monitor.QuorumSyncTime
+    old: 'm.now < m.heardUntil'
+    new: 'false'

@@ -34,7 +34,9 @@ func (d *driver) newClient() *client {
 	r.Plan.Limits.ApplyToClient(&cfg)
 	c := &client{sent: d.sent, counted: map[uint64]bool{}}
 	if d.Released {
-		cfg.AttemptTimeout = time.Hour // the resender retries instead
+		if !d.hasVictim() { // Otherwise the core has to look for another node.
+			cfg.AttemptTimeout = time.Hour
+		}
 		c.resender = &resender{
 			client: c, world: r.World, rand: netsim.NewStream(cfg.Seed, "backoff"), pending: map[uint64]*resent{},
 			callTimeout: d.Timeout,

@@ -136,6 +136,9 @@ func (d *driver) startSteadyLoad() {
 		return
 	}
 	d.perCall = (steadyAt - measureAt) / time.Duration(completed)
+	if planned := d.plannedPerCall(d.run.Plan); d.perCall > planned*5/4 {
+		d.violate("capacity", "the costs of the plan allow a single leader one call per %v", planned.Round(10*us))
+	}
 	// The load continues until the judged calls have ended, so that they never get an idle cluster.
 	// A transfer needs it too, or its target would have nothing to catch up on.
 	d.every(d.perCall*100/time.Duration(d.Percent), d.endAt(), func() {

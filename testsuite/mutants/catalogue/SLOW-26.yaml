@@ -1,0 +1,14 @@
+id: SLOW-26
+title: a fast node does not wait for the election of its slow successor
+origin: own
+source: "Holdfast e9417378; RAFT-22"
+oracles: [liveness/load]
+load: true
+seeds: 600
+specification:
+  class: not-safety
+edits:
+  - package: kv/replica
+    func: Replica.writeLatency
+    old: 'r.health.QuorumSyncTime(r.voterNodes)'
+    new: '0'
