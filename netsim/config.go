@@ -105,6 +105,10 @@ func DefaultConfig() Config {
 				Run:  Dist{Base: 200 * us, Jitter: 2 * ms, Tail: 0.005, TailMin: 10 * ms, TailMax: 500 * ms},
 				Done: Dist{Base: 5 * us, Jitter: 20 * us},
 			},
+			env.LaneFlush: {
+				Run:  Dist{Base: 200 * us, Jitter: 2 * ms, Tail: 0.005, TailMin: 10 * ms, TailMax: 500 * ms},
+				Done: Dist{Base: 5 * us, Jitter: 20 * us},
+			},
 			env.LaneRange: {
 				Run:  Dist{Base: 20 * us, Jitter: 200 * us, Tail: 0.001, TailMin: ms, TailMax: 50 * ms},
 				Done: Dist{Base: 5 * us, Jitter: 20 * us},

@@ -93,14 +93,16 @@ const (
 	LaneApply
 	// LaneFetch carries reads of older log entries for slow followers.
 	LaneFetch
-	// LaneSnapshot carries slow work that can wait: flushes of the engine, and the reading and
-	// staging of Raft snapshots.
+	// LaneSnapshot carries slow work that can wait, such as the reading and staging of Raft
+	// snapshots, and the reads of a backup.
 	LaneSnapshot
 	// LaneRange carries the reading of key ranges from engine snapshots.
 	LaneRange
 	moreApplyLanes
+	// LaneFlush carries flushes of the engine, so that no read waits for a flush that hangs.
+	LaneFlush = moreApplyLanes + ApplyLanes - 1
 	// NumLanes is the number of lanes.
-	NumLanes = moreApplyLanes + ApplyLanes - 1
+	NumLanes = LaneFlush + 1
 )
 
 // ApplyLanes is the number of lanes for state machine work, so that partitions can use several
@@ -117,7 +119,7 @@ func ApplyLane(i int) Lane {
 
 // Kind returns the first lane that carries the same kind of work.
 func (l Lane) Kind() Lane {
-	if l >= moreApplyLanes && l < NumLanes {
+	if l >= moreApplyLanes && l < LaneFlush {
 		return LaneApply
 	}
 	return l
@@ -136,6 +138,8 @@ func (l Lane) String() string {
 		return "snapshot"
 	case LaneRange:
 		return "range"
+	case LaneFlush:
+		return "flush"
 	}
 	return "unknown"
 }

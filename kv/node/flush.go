@@ -67,7 +67,7 @@ func (f *sharedFlush) start() {
 		}
 	}
 	f.trim = false
-	f.host.Submit(env.LaneSnapshot, f)
+	f.host.Submit(env.LaneFlush, f)
 }
 
 // Run implements env.Job.

@@ -253,7 +253,7 @@ func TestReplicasThatTheTableNamesBeginAfterARestart(t *testing.T) {
 		r.n.Tick()
 		for again := true; again; { // Run everything except the last log write.
 			r.turn()
-			again = r.run(env.LaneSnapshot) || r.run(env.LaneApply)
+			again = r.run(env.LaneSnapshot) || r.run(env.LaneFlush) || r.run(env.LaneApply)
 			if n := len(tablePartitions(r.n.Table())); n < 4 {
 				again = r.run(env.LaneWAL) || again
 			}

@@ -62,7 +62,11 @@ func (h *host) SendLate(to env.NodeID, channel env.Channel, size int, encode fun
 // Submit implements env.Executor.
 func (h *host) Submit(lane env.Lane, job env.Job) {
 	h.countWork()
-	h.Host.Submit(lane, &slowJob{job, h, lane.Kind()})
+	work := lane.Kind()
+	if work == env.LaneFlush {
+		work = env.LaneSnapshot // The faults of snapshot jobs hit flushes too.
+	}
+	h.Host.Submit(lane, &slowJob{job, h, work})
 }
 
 // slowJob is a job that takes virtual time. Without that, no input could arrive while it runs.

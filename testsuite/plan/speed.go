@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/netsim"
 )
 
 // SlowDisk delays each log write by Param milliseconds.
@@ -17,7 +18,7 @@ var SlowDisk = FaultKind{&kind{
 // StallDisk blocks all log writes.
 var StallDisk = FaultKind{&kind{
 	Name: "stall-disk", Class: ClassSpeed, story: "The log writes of node {target} stall for {for}.",
-	Begin: func(a *ActiveFault) { a.stall(env.LaneWAL, a.For) },
+	Begin: func(a *ActiveFault) { a.stall(a.For, env.LaneWAL) },
 }}
 
 // HangDisk blocks all log writes, or if Param is 1 all apply jobs, permanently, even after healing.
@@ -35,7 +36,7 @@ var HangDisk = FaultKind{&kind{
 		if a.Param == 1 {
 			lane = env.LaneApply
 		}
-		a.stall(lane, 1000*time.Hour)
+		a.stall(1000*time.Hour, lane)
 	},
 }}
 
@@ -45,17 +46,17 @@ var SlowApply = FaultKind{&kind{
 	draw: drawSlowness, Begin: slow(env.LaneApply),
 }}
 
-// SlowSnapshot delays each snapshot job by Param milliseconds.
+// SlowSnapshot delays each snapshot job and each flush by Param milliseconds.
 var SlowSnapshot = FaultKind{&kind{
 	Name: "slow-snapshot", Class: ClassSpeed, story: "Each snapshot job of node {target} takes {param} ms longer, for {for}.",
-	draw: drawSnapshotFault, fits: usesSnapshots, Begin: slow(env.LaneSnapshot),
+	draw: drawSnapshotFault, fits: usesSnapshots, Begin: slow(env.LaneSnapshot, env.LaneFlush),
 }}
 
-// StallSnapshot blocks all snapshot jobs.
+// StallSnapshot blocks all snapshot jobs and flushes.
 var StallSnapshot = FaultKind{&kind{
 	Name: "stall-snapshot", Class: ClassSpeed, story: "The snapshot jobs of node {target} stall for {for}.",
 	draw: drawSnapshotFault, fits: usesSnapshots,
-	Begin: func(a *ActiveFault) { a.stall(env.LaneSnapshot, a.For) },
+	Begin: func(a *ActiveFault) { a.stall(a.For, env.LaneSnapshot, env.LaneFlush) },
 }}
 
 // SlowProcess makes each input keep the process busy for Param microseconds.
@@ -87,20 +88,36 @@ func drawSnapshotFault(_ *Plan, s *rand.Rand, f *Fault) {
 
 func usesSnapshots(p *Plan, _ *Fault) bool { return p.compacts() }
 
-func slow(lane env.Lane) func(*ActiveFault) {
+func slow(lanes ...env.Lane) func(*ActiveFault) {
 	return func(a *ActiveFault) {
-		p, before := a.Process, a.Process.LaneStats(lane)
-		p.SlowLane(lane, 1, time.Duration(a.Param)*time.Millisecond)
-		a.End = func() { p.SlowLane(lane, 0, 0) }
-		a.Effects = func() uint64 {
-			now := p.LaneStats(lane).Sub(before)
-			return min(now.Slowed, now.Run)
+		delay := func(factor float64, extra time.Duration) {
+			for _, lane := range lanes {
+				a.Process.SlowLane(lane, factor, extra)
+			}
 		}
+		a.countJobs(lanes, func(s netsim.LaneStats) uint64 { return min(s.Slowed, s.Run) })
+		delay(1, time.Duration(a.Param)*time.Millisecond)
+		a.End = func() { delay(0, 0) }
 	}
 }
 
-func (a *ActiveFault) stall(lane env.Lane, d time.Duration) {
-	before := a.Process.LaneStats(lane)
-	a.Process.StallLane(lane, d)
-	a.Effects = func() uint64 { return a.Process.LaneStats(lane).Sub(before).Stalled }
+func (a *ActiveFault) stall(d time.Duration, lanes ...env.Lane) {
+	a.countJobs(lanes, func(s netsim.LaneStats) uint64 { return s.Stalled })
+	for _, lane := range lanes {
+		a.Process.StallLane(lane, d)
+	}
+}
+
+// countJobs takes the fault's effects from what happens to the jobs of some lanes from now on.
+func (a *ActiveFault) countJobs(lanes []env.Lane, affected func(netsim.LaneStats) uint64) {
+	var before []netsim.LaneStats
+	for _, lane := range lanes {
+		before = append(before, a.Process.LaneStats(lane))
+	}
+	a.Effects = func() (n uint64) {
+		for i, lane := range lanes {
+			n += affected(a.Process.LaneStats(lane).Sub(before[i]))
+		}
+		return n
+	}
 }

@@ -41,7 +41,7 @@ func (s *tableStore) start() {
 	}
 	job := &tableWrite{store: s, table: s.next, flush: s.flush}
 	s.writing, s.next, s.flush = true, nil, false
-	s.host.Submit(env.LaneSnapshot, job)
+	s.host.Submit(env.LaneFlush, job)
 }
 
 // tableWrite is the job that writes one table.
