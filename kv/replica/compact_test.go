@@ -69,8 +69,8 @@ func TestOnlyDurableStateIsCompacted(t *testing.T) {
 			durable := l.durableApplied()
 			require.LessOrEqual(t, l.mark.Index, durable, "the log starts after %d", l.mark.Index)
 		}
-		if jobs := l.jobs[env.LaneSnapshot]; i%7 == 0 && len(jobs) > 0 {
-			l.jobs[env.LaneSnapshot] = jobs[1:]
+		if jobs := l.jobs[env.LaneFlush]; i%7 == 0 && len(jobs) > 0 {
+			l.jobs[env.LaneFlush] = jobs[1:]
 			jobs[0].Run()
 			l.put("k", fmt.Sprint("meanwhile", i))
 			l.turn()
@@ -89,7 +89,7 @@ func TestOnlyDurableStateIsCompacted(t *testing.T) {
 			if again, got := l.r.Applied(); again == applied {
 				require.Equal(t, hash, got)
 			}
-			l.run(env.LaneSnapshot)
+			l.run(env.LaneFlush)
 		}
 	}
 	require.Greater(t, l.mark.Index, uint64(100))
@@ -110,7 +110,7 @@ func (h *testNode) durableApplied() uint64 {
 // Goal: a failed flush stops the node. Method: break the disk.
 func TestFailedFlushStopsTheNode(t *testing.T) {
 	_, l := settled(t, 1, compacting(500))
-	for len(l.jobs[env.LaneSnapshot]) == 0 {
+	for len(l.jobs[env.LaneFlush]) == 0 {
 		l.put("k", strings.Repeat("v", 40))
 		l.turn()
 		for l.run(env.LaneApply) || l.run(env.LaneFetch) || len(l.unsynced) > 0 {
@@ -118,7 +118,7 @@ func TestFailedFlushStopsTheNode(t *testing.T) {
 		}
 	}
 	require.NoError(t, l.engine.Close())
-	l.run(env.LaneSnapshot)
+	l.run(env.LaneFlush)
 	require.ErrorContains(t, l.failure, "flushing the storage engine")
 	require.True(t, l.r.Idle())
 }
@@ -135,7 +135,7 @@ func TestLeaderKeepsTheLogForActiveFollowersWithinBounds(t *testing.T) {
 		l.turn()
 		for again := true; again; { // replica 3 receives everything, but never syncs
 			slow.exchange(1, 2)
-			again = l.run(env.LaneApply) || l.run(env.LaneSnapshot) || l.run(env.LaneFetch)
+			again = l.run(env.LaneApply) || l.run(env.LaneFlush) || l.run(env.LaneFetch)
 		}
 		slow.now = slow.now.Add(1)
 		longest = max(longest, l.logBytes())
