@@ -42,6 +42,19 @@ func decodeFeature(value []byte, maxLevel uint64) (featureState, error) {
 	return f, nil
 }
 
+// RaisedLevel returns the level to which an encoded command raises its group, or 0 if it is another
+// command. It does not decode other commands.
+func RaisedLevel(command []byte) uint64 {
+	if len(command) < 2 || CommandKind(command[1]) != CmdRaiseLevel {
+		return 0
+	}
+	c, err := DecodeCommand(command)
+	if err != nil {
+		return 0
+	}
+	return c.Seq
+}
+
 // raiseLevel executes CmdRaiseLevel. The level never decreases and the cluster ID never changes, so
 // the command is idempotent. A program that does not support the new level must stop, because it
 // would compute a different state from here on.

@@ -8,8 +8,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/hashing"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/netsim"
 )
+
+// Goal: a node that waits to be added to an unsharded cluster gives out no routing table, since the
+// client would not learn the cluster's ID from it.
+func TestSpareNodeHasNoTable(t *testing.T) {
+	r := newRig(t, 1)
+	r.disk = netsim.NewDisk(1, netsim.DiskConfig{})
+	r.cfg.Start = StartAsIs
+	r.cfg.Limits.MaxLevel = feature.MaxLevel
+	require.NoError(t, r.start())
+	resp := r.expect(kvpb.Code_UNAVAILABLE, &kvpb.Request{Kind: kvpb.RequestKind_TABLE})
+	require.Contains(t, resp.Message, "not a member")
+}
 
 // Goal: a node rejects requests for another cluster, without effect, and its table has the ID of
 // its own cluster.

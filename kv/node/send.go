@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/transfer"
@@ -22,12 +23,13 @@ const (
 )
 
 // sender sends the messages of the node's replicas. A stopped node sends nothing (NODE-2), and a
-// removed node gets no data (NODE-30).
+// removed node gets no data (NODE-30), nor does one that may not understand it (NODE-17).
 type sender struct {
 	tuning    *Tuning
 	host      env.Host
 	run       *runState
 	isRemoved func(env.NodeID) bool
+	levels    *control.Levels
 	// lastBulk is when the last append of at least Tuning.BulkAppendBytes was sent, or 0.
 	lastBulk env.Instant
 }
@@ -35,7 +37,7 @@ type sender struct {
 // Send implements replica.Node.
 func (s *sender) Send(m *raft.Message) {
 	size, to := 64, env.NodeID(m.To.Node())
-	if s.run.stopped || s.isRemoved(to) {
+	if s.run.stopped || s.isRemoved(to) || !s.levels.MayAppend(to, m.Entries) {
 		return
 	}
 	for i := range m.Entries {
@@ -82,7 +84,7 @@ func (s *sender) SendHash(to raft.ReplicaID, r *replica.Replica, index, hash uin
 // SendChunk implements replica.Node.
 func (s *sender) SendChunk(c *transfer.Chunk) {
 	to := env.NodeID(c.To.Node())
-	if s.run.stopped || s.isRemoved(to) {
+	if s.run.stopped || s.isRemoved(to) || !s.levels.MaySendSnapshot(to) {
 		return
 	}
 	s.host.Send(to, env.ChannelSnapshot, envelope.AppendChunk(make([]byte, 0, len(c.Data)+len(c.Mark.Config)+256), c))

@@ -15,6 +15,9 @@ import (
 func TestUpgradeIsOnlyDoneAtTheHighestLevel(t *testing.T) {
 	const old, current = feature.LevelFirst, feature.MaxLevel
 	r := newRig(t, 2).lead()
+	r.call(putting("k", "v")) // An unwritten cluster would count as new.
+	r.settle()
+	r.acceptAll()
 	upgrade := func(peer envelope.Readiness) (resp *kvpb.UpgradeResponse) {
 		peer.Store = r.n.Replica(TheGroup).Raft().Configuration().Members[1].Store
 		r.n.Receive(2, envelope.AppendReadiness(nil, peer))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -20,9 +21,13 @@ func forReadModes(t *testing.T, test func(t *testing.T, mode ...client.Option)) 
 	}
 }
 
-// clientOfFollower returns a client that knows only the follower among nodes 1 and 2.
+// clientOfFollower returns a client that knows only a follower among nodes 1 and 2.
 func (c *cluster) clientOfFollower() *client.Client {
-	return c.client(client.Config{Endpoints: []string{c.members[3-c.leader()]}, RequestTimeout: time.Minute})
+	follower := env.NodeID(1)
+	if c.leader() == follower {
+		follower = 2
+	}
+	return c.client(client.Config{Endpoints: []string{c.members[follower]}, RequestTimeout: time.Minute})
 }
 
 // Goal: a read that needs a feature level waits until a new cluster has decided on its level.
@@ -47,14 +52,15 @@ func TestReadsWaitForTheLevelOfANewCluster(t *testing.T) {
 }
 
 // Goal: a client that knows only a follower learns that the feature level is too low.
-// Method: the nodes either do not support the level, or lack an initial member to reach it.
+// Method: some initial members do not support the level.
 func TestReadsThroughAFollowerReportALowLevel(t *testing.T) {
 	forReadModes(t, func(t *testing.T, mode ...client.Option) {
-		for _, supported := range []uint64{feature.LevelExpiry - 1, feature.MaxLevel} {
+		const low = feature.LevelExpiry - 1
+		for _, supported := range [][]uint64{{low, low}, {feature.MaxLevel, feature.MaxLevel, feature.LevelFirst}} {
 			c := newCluster(t, 3)
-			c.tune = func(cfg *Config) { cfg.Tuning.MaxLevel = supported }
-			c.start(1, true)
-			c.start(2, true)
+			for i, level := range supported {
+				c.startProgram(env.NodeID(i+1), level, true)
+			}
 			c.put(c.leader(), "k", "v")
 			_, err := c.clientOfFollower().TTL(t.Context(), []byte("k"), mode...)
 			require.ErrorIs(t, err, client.ErrInvalid)

@@ -36,6 +36,8 @@ type Directory struct {
 	locate  func(env.NodeID) string
 	// nextAddressCheck is when a leader next looks for members without an address.
 	nextAddressCheck env.Instant
+	// awaitsID reports whether this node of an unsharded cluster has yet to learn the cluster's ID.
+	awaitsID func() bool
 }
 
 // load reads the stored table.
@@ -186,10 +188,15 @@ func (d *Directory) Rejection() string { return d.rejection }
 
 // NoTableMessage explains to a client why this node has no partition table.
 func (d *Directory) NoTableMessage() string {
-	if d.rejection != "" {
+	switch {
+	case d.rejection != "":
 		return fmt.Sprintf("the cluster rejected node %d: %s", d.cfg.ID, d.rejection)
+	case d.cfg.sharded():
+		return fmt.Sprintf("node %d is waiting for a response from the other nodes of its cluster", d.cfg.ID)
+	case d.replicas.Replica(TheGroup) == nil:
+		return d.NoReplicaMessage(TheGroup)
 	}
-	return fmt.Sprintf("node %d is waiting for a response from the other nodes of its cluster", d.cfg.ID)
+	return fmt.Sprintf("node %d is waiting for a leader to tell it the ID of its cluster", d.cfg.ID)
 }
 
 // NoReplicaMessage explains to a client why this node does not serve a group.

@@ -30,7 +30,7 @@ type LevelGate interface {
 //  3. The leader of each group raises that group with a log entry.
 //
 // The leader of the first group asks the other nodes for their readiness. Programs that predate
-// feature levels do not respond.
+// feature levels do not respond. A late initial member takes the first step when it arrives.
 type Levels struct {
 	local
 	dir  *Directory
@@ -43,6 +43,8 @@ type Levels struct {
 	waiting   []env.NodeID
 	// peers holds the last readiness that each other node has sent.
 	peers map[env.NodeID]peerReadiness
+	// withheld counts the messages that each node was denied because it had not confirmed a level.
+	withheld map[env.NodeID]int
 	// nextAnnouncement is when a node that waits to be added sends its readiness again.
 	nextAnnouncement env.Instant
 }
@@ -56,7 +58,10 @@ type peerReadiness struct {
 const readinessValidFor = 10 * time.Second
 
 func newLevels(l local, dir *Directory, gate LevelGate) *Levels {
-	levels := &Levels{local: l, dir: dir, gate: gate, accepted: l.cfg.MaxLevel, peers: map[env.NodeID]peerReadiness{}}
+	levels := &Levels{
+		local: l, dir: dir, gate: gate, accepted: l.cfg.MaxLevel,
+		peers: map[env.NodeID]peerReadiness{}, withheld: map[env.NodeID]int{},
+	}
 	if gate != nil {
 		levels.accepted = gate.Level()
 	}

@@ -105,6 +105,8 @@ func New(cfg Config, deps Deps) (*Plane, error) {
 	l := local{cfg: &cfg, host: deps.Host, run: deps.Run, replicas: deps.Replicas}
 	dir := &Directory{local: l, leaders: map[raft.GroupID]env.NodeID{}}
 	levels := newLevels(l, dir, deps.Gate)
+	initial := &initialLevel{local: l, levels: levels, upToDateSince: env.Never}
+	dir.awaitsID = initial.awaitsID
 	driver := &Driver{local: l, dir: dir, levels: levels, started: deps.Host.Now()}
 	agent := &Agent{
 		local: l, dir: dir, levels: levels, driver: driver, lifecycle: deps.Lifecycle,
@@ -117,7 +119,7 @@ func New(cfg Config, deps Deps) (*Plane, error) {
 	rejoiner := &Rejoiner{local: l, dir: dir, levels: levels}
 	return &Plane{
 		Directory: dir, Levels: levels, Driver: driver, Agent: agent, Rejoiner: rejoiner,
-		Upgrader:  &Upgrader{local: l, dir: dir, levels: levels, driver: driver},
+		Upgrader:  &Upgrader{local: l, dir: dir, levels: levels, driver: driver, initial: initial},
 		Operator:  &Operator{local: l, dir: dir, levels: levels, driver: driver},
 		Startup:   &Startup{local: l, dir: dir, rejoiner: rejoiner},
 		Isolation: &Isolation{local: l, agent: agent, polled: deps.Host.Now()},

@@ -35,10 +35,13 @@ func (d *Directory) Members() (members []*kvpb.Member) {
 	return members
 }
 
-// RoutingTable returns the table by which clients route their requests, or nil if a node of a
-// sharded cluster has no table yet. For an unsharded cluster it only has the cluster's ID and the
-// addresses of its nodes, and is empty while the ID is unknown.
+// RoutingTable returns the table by which clients route their requests, or nil if the node has none
+// yet. For an unsharded cluster it only has the cluster's ID and the addresses of its nodes, and is
+// empty at the first feature level.
 func (d *Directory) RoutingTable() *kvpb.RoutingTable {
+	if d.awaitsID() {
+		return nil // A client asks only once, and could never tell its cluster from another one.
+	}
 	t := &kvpb.RoutingTable{ClusterId: d.ClusterID()}
 	if !d.cfg.sharded() {
 		if t.ClusterId != 0 {

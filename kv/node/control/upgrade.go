@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -20,77 +19,23 @@ type Upgrader struct {
 	levels *Levels
 	driver *Driver
 
-	// bootstrapped is set once the initial level of a new unsharded cluster is decided. Until then,
-	// askingSince is when this node began to ask the initial members, and nextAsk is when it asks
-	// them again.
-	bootstrapped         bool
-	askingSince, nextAsk env.Instant
+	initial *initialLevel
 	// nextAutoRaise is when to check again whether the level can be raised automatically.
 	nextAutoRaise env.Instant
 }
 
 // Turn does the work on feature levels that is due, and returns when it must be called again.
 func (u *Upgrader) Turn(now env.Instant) env.Instant {
-	return min(u.bootstrap(now), u.levels.announce(now), u.autoRaise(now))
+	return min(u.initial.turn(now), u.levels.announce(now), u.autoRaise(now))
 }
 
-// Bootstrapping reports whether this node leads a new unsharded cluster whose initial feature level
-// is not decided yet. Writes are rejected during that time.
-func (u *Upgrader) Bootstrapping() bool {
-	if u.bootstrapped || u.cfg.sharded() || u.cfg.Start != StartBootstrap || !u.levels.enabled() {
-		return false
-	}
-	r := u.leading(TheGroup)
-	if r == nil {
-		return false
-	}
-	unwritten, _ := r.Unwritten()
-	level, _ := r.Level()
-	u.bootstrapped = !unwritten || level > feature.LevelFirst // Neither is ever undone.
-	return !u.bootstrapped
-}
-
-// bootstrapTimeouts is the number of election timeouts for which a new unsharded cluster waits for
-// unresponsive initial members before it accepts writes.
-const bootstrapTimeouts = 5
-
-// bootstrap raises a new unsharded cluster to the highest level once all initial members are ready.
-// A member that does not respond in time may run an older program, so the cluster then stays at the
-// first level until autoRaise applies. bootstrap returns when to call it again.
-func (u *Upgrader) bootstrap(now env.Instant) env.Instant {
-	if !u.Bootstrapping() {
-		u.askingSince = 0
-		return env.Never
-	}
-	if _, settled := u.replicas.Replica(TheGroup).Unwritten(); !settled {
-		return env.Never
-	}
-	if u.askingSince == 0 {
-		u.askingSince, u.nextAsk = now, now
-	}
-	var members []placement.Replica
-	for i := range u.cfg.Members {
-		members = append(members, placement.Replica{Node: uint64(u.cfg.Members[i].ID)})
-	}
-	deadline := u.askingSince.Add(bootstrapTimeouts * u.cfg.ElectionTimeout)
-	missing := u.levels.unready(members, u.cfg.MaxLevel)
-	if len(missing) == 0 {
-		u.raiseCluster(u.cfg.MaxLevel, nil)
-	}
-	if len(missing) == 0 || now >= deadline {
-		u.bootstrapped = true
-		return env.Never
-	}
-	if now >= u.nextAsk {
-		u.nextAsk = now.Add(u.cfg.HeartbeatInterval)
-		u.levels.ask(missing, u.cfg.MaxLevel)
-	}
-	return min(u.nextAsk, deadline)
-}
+// Bootstrapping reports whether this node leads a new unsharded cluster that is about to get its
+// initial feature level. Writes are rejected during that time.
+func (u *Upgrader) Bootstrapping() bool { return u.initial.deciding() }
 
 // autoRaise raises the cluster to the highest level once every node protects its data from older
-// programs, as happens in a new cluster with a late initial member. No operator needs to be asked,
-// because a downgrade is already impossible. autoRaise returns when to call it again.
+// programs, as happens in a new sharded cluster with a late initial member. No operator needs to be
+// asked, because a downgrade is already impossible. autoRaise returns when to call it again.
 func (u *Upgrader) autoRaise(now env.Instant) env.Instant {
 	highest := u.cfg.MaxLevel
 	if u.dir.Level() >= highest || u.levels.accepted < highest || u.Bootstrapping() {

@@ -24,8 +24,13 @@ func (f *Front) routingTable(q *request) {
 // sessions and the routing of another cluster's client mean something else here.
 func (q *request) checkCluster() bool {
 	id := q.Directory.ClusterID()
-	if q.req.ClusterId == 0 || id == 0 || q.req.ClusterId == id {
+	if q.req.ClusterId == 0 || q.req.ClusterId == id {
 		return true
+	}
+	if id == 0 {
+		// This may be a new cluster at the addresses of the client's, or a node that lags behind.
+		q.reject(kvpb.Code_UNAVAILABLE, q.Directory.NoTableMessage())
+		return false
 	}
 	q.reject(kvpb.Code_WRONG_CLUSTER, fmt.Sprintf("node %d belongs to cluster %016x, but the request is for another cluster (%016x): use a new client",
 		q.cfg.ID, id, q.req.ClusterId))
