@@ -174,7 +174,8 @@ func (v *verifier) checkDuplicates(h *kvpb.Hello) error {
 	id := env.NodeID(h.From)
 	for other, p := range v.processes {
 		if other.node == id && other.run != h.Run.GetId() && other.store == h.Store {
-			return notYet("node %d is connected from %s, and the process at %s has the same id: stop one of them", id, p.address, h.Address)
+			return notYet("node %d is connected from %s, and the process at %s has the same id: stop one of them; "+
+				"if the node has just lost power, its old connections end within seconds", id, p.address, h.Address)
 		}
 	}
 	k, own := h.PeerRun, v.local.run
