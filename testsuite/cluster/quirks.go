@@ -56,6 +56,10 @@ type quirks struct {
 	// ended are the jobs of each lane whose completion the node was not told of yet, in order
 	// (ENV-3).
 	ended [env.NumLanes][]env.Job
+	// logBegan is when the newest job of the log was submitted, by the node's clock. logTook is how
+	// long the node waited for the last one whose completion was late, until another one ends.
+	logBegan env.Instant
+	logTook  time.Duration
 }
 
 type queue struct {
@@ -129,6 +133,17 @@ func (q *quirks) refuses(now env.Instant, to env.NodeID, channel env.Channel) bo
 	return so
 }
 
+// LogLatency returns how long the node has waited for the last write of its log, or for the current
+// one if that is longer. It includes the time by which a completion is reported late.
+func (m *Member) LogLatency() time.Duration {
+	q := m.quirks
+	latency := max(m.Process.LaneLatency(env.LaneWAL), q.logTook)
+	if len(q.ended[env.LaneWAL]) > 0 {
+		latency = max(latency, m.Process.Host().Now().Sub(q.logBegan))
+	}
+	return latency
+}
+
 // lateJob is a job whose completion may be reported late.
 type lateJob struct {
 	env.Job
@@ -145,6 +160,9 @@ func (j *lateJob) Done() {
 	}
 	late, so := q.happens(LateDone, q.LateDone, q.timeout())
 	if !so {
+		if j.lane == env.LaneWAL {
+			q.logTook = 0
+		}
 		j.Job.Done()
 		return
 	}
@@ -152,6 +170,9 @@ func (j *lateJob) Done() {
 	q.after(late, func() {
 		all := *waiting
 		*waiting = nil
+		if j.lane == env.LaneWAL {
+			q.logTook = q.member.Process.Host().Now().Sub(q.logBegan)
+		}
 		for _, job := range all {
 			job.Done()
 		}
@@ -211,6 +232,9 @@ func (h *host) Submit(lane env.Lane, job env.Job) {
 		if stall, so := h.quirks.happens(SlowFetch, h.quirks.SlowFetch, slowTimeouts*h.quirks.timeout()); so {
 			h.member.Process.StallLane(lane, stall)
 		}
+	}
+	if lane == env.LaneWAL {
+		h.quirks.logBegan = h.Now()
 	}
 	if h.quirks.LateDone > 0 {
 		job = &lateJob{job, h.quirks, lane}

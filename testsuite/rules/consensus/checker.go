@@ -123,6 +123,7 @@ func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, 
 func (c *checker) AfterTurn(m *cluster.Member) {
 	for _, r := range c.nodes[m.Number] {
 		if r.turned && c.running(m, r.cfg.Group) != nil {
+			r.disk.logLatency = m.LogLatency()
 			r.disk.nodeLatency = max(m.Process.LaneLatency(env.LaneWAL), m.Process.LaneLatency(env.LaneApply))
 			r.afterTurn()
 		}

@@ -30,6 +30,8 @@ type disk struct {
 	// nodeLatency is how long the simulated disk or engine had kept the node waiting at the replica's
 	// last turn, for the work of any group.
 	nodeLatency time.Duration
+	// logLatency is how long the node had waited for a write of its log at that turn.
+	logLatency time.Duration
 }
 
 // write is a pending write. By the core's own time, it began between earliest and latest.

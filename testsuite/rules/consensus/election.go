@@ -69,6 +69,7 @@ func (r *replica) checkCandidacy(term uint64) {
 	case r.core == nil:
 	case in != nil && in.Type == raft.MsgTimeoutNow:
 		r.invited = term
+		r.election.invited = true
 		if in.Term != term-1 || in.From != in.before.Leader || !r.core.Configuration().IsVoter(uint64(r.cfg.ID)) {
 			r.broken("timeout-now-obeyed", "campaigns for term %d at the request of replica %d from term %d; its leader was %d, "+
 				"and its configuration is %v", term, in.From, in.Term, in.before.Leader, r.core.Configuration())
@@ -85,6 +86,7 @@ func (r *replica) checkCandidacy(term uint64) {
 
 // checkCampaign checks a campaign that the election timer begins.
 func (r *replica) checkCampaign() {
+	r.election.invited = false
 	if silence := r.now() - r.heard; r.cfg.LeaseReads && silence < r.cfg.ElectionTimeout {
 		r.broken("campaign-within-lease", "campaigns %v after it heard from a leader or started", silence)
 	}
@@ -119,9 +121,6 @@ func (r *replica) checkVoteRequest(m *raft.Message) {
 	}
 }
 
-// maxBackoff is the factor by which the timeout of an election may grow.
-const maxBackoff = 16
-
 // checkTimer checks that a replica that is not quiescent will act in time without any input: a
 // leader sends heartbeats, and another voter campaigns.
 func (r *replica) checkTimer() {
@@ -130,8 +129,7 @@ func (r *replica) checkTimer() {
 	case r.lead != nil:
 		limit = r.cfg.HeartbeatInterval
 	case r.core.Leader() == 0:
-		// An election backs off, and allows for a slow disk (RAFT-22).
-		limit = maxBackoff*limit + hangTimeouts*r.cfg.ElectionTimeout
+		limit = r.election.extend(limit, r.cfg.ElectionTimeout, r.core.Role(), r.disk.logLatency)
 	}
 	if r.quiescent || r.core.Deadline() <= r.now()+limit {
 		return

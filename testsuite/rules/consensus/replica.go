@@ -30,7 +30,8 @@ type replica struct {
 	// lastMessage is when the last message arrived. The core's own time is no earlier.
 	lastMessage time.Duration
 	// invited is the term of the last candidacy that MsgTimeoutNow began.
-	invited uint64
+	invited  uint64
+	election election
 	// lead is nil unless the replica leads.
 	lead  *leadership
 	reads reads
@@ -73,6 +74,7 @@ var names = map[raft.MessageType]string{
 
 func newReplica(e *rules.Env, clock env.Clock, cfg *raft.Config, s *raft.Restored) *replica {
 	r := &replica{env: e, clock: clock, cfg: *cfg, log: rules.NewLog(s), disk: disk{log: rules.NewLog(s), state: s.HardState}}
+	r.election.term = s.HardState.Term
 	r.heard = r.now()
 	r.lastMessage = r.heard
 	return r
@@ -101,6 +103,7 @@ func (r *replica) lastWoke() time.Duration {
 func (r *replica) observe(e *raft.Event) {
 	switch e.Kind {
 	case raft.EventFollow:
+		r.election.enter(e.Term)
 		r.endLeadership(e.Term)
 	case raft.EventCampaign:
 		r.checkCandidacy(e.Term)
@@ -109,6 +112,7 @@ func (r *replica) observe(e *raft.Event) {
 			r.input.voted = true
 		}
 	case raft.EventLead:
+		r.election.noteLeader()
 		r.lead = &leadership{term: e.Term}
 	case raft.EventPropose:
 		r.checkProposal(e.Entries)
@@ -138,6 +142,7 @@ func (r *replica) sent(m *raft.Message) {
 	r.checkDurable(m)
 	switch m.Type {
 	case raft.MsgPreVote:
+		r.election.preVote = m.Round
 		r.checkCampaign()
 	case raft.MsgVote:
 		r.checkVoteRequest(m)
@@ -180,6 +185,12 @@ func (in *input) response(t raft.MessageType) *raft.Message {
 // received checks what a message has caused.
 func (r *replica) received(in *input) {
 	r.lastMessage = r.now()
+	if in.Type == raft.MsgPreVoteResp && in.before.Role == raft.PreCandidate {
+		r.election.notePreVoteResponse(&in.Message)
+	}
+	if r.core.Leader() != 0 {
+		r.election.noteLeader()
+	}
 	switch {
 	case in.Type == raft.MsgPreVoteResp || in.Type == raft.MsgRemoved || in.response(raft.MsgRemoved) != nil:
 		// These do not compare terms.
