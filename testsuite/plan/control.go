@@ -103,7 +103,7 @@ var DelayMessages = FaultKind{&kind{
 }}
 
 // ReplayMessages delivers half of the messages that have one of the kinds in Param a second time,
-// much later. Their sender and their receiver may have restarted by then.
+// much later. Their sender and their receiver may have restarted by then. A deaf node gets none.
 var ReplayMessages = FaultKind{&kind{
 	Name: "replay-messages", Class: ClassNetwork, Aim: AtNobody, nodes: 2,
 	story: "Some kinds of messages (bits {param}) arrive again later, for {for}.",
@@ -112,7 +112,7 @@ var ReplayMessages = FaultKind{&kind{
 		a.tamperLate(func(m *netsim.Message, delay time.Duration) {
 			from, to, payload := m.From, a.World.Process(m.To), slices.Clone(m.Payload)
 			a.after(delay, func() {
-				if to == nil || a.World.IsBlocked(from, to.ID()) {
+				if to == nil || a.World.IsBlocked(from, to.ID()) || a.Plan.Deaf(int(to.ID()), false) {
 					return
 				}
 				to.Inject(func(p env.Program) {
