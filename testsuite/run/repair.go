@@ -130,6 +130,9 @@ func (p *repairing) inProgress(r *runner) bool {
 		p.progress, p.since = progress, now
 	}
 	bound := recoveryBound(r.plan) + placementBound(r.plan)
+	if now >= r.nemesis.healedAt+bound && r.removedLeaderRemains() {
+		return false // The repair may never end.
+	}
 	return now-p.since < bound && now < r.nemesis.healedAt+maxRepairBounds*bound
 }
 
@@ -277,7 +280,7 @@ func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
 		// cannot tell who may order it to destroy a replica (NODE-19). It cleans up when it joins.
 		return ""
 	}
-	if r.leadsUnawares(t, m) || r.nemesis.deaf(number) {
+	if r.nemesis.deaf(number) {
 		return ""
 	}
 	for rep := range m.Replicas() {
@@ -295,12 +298,26 @@ func (r *runner) orphan(t *placement.State, m *cluster.Member) string {
 	return ""
 }
 
-// leadsUnawares reports whether a removed node takes itself for the leader of the metadata group,
-// and cannot learn better. Such a node asks nobody for the table, and gets no Raft messages
-// (NODE-30). Only CheckQuorum ends its leadership, which some plans disable, unlike any real node.
-func (r *runner) leadsUnawares(t *placement.State, m *cluster.Member) bool {
-	n, rep := t.Node(uint64(m.Number)), m.Replica(placement.MetaGroup)
-	return r.plan.Settings.NoCheckQuorum && n != nil && n.State == placement.Removed && rep != nil && rep.Raft().Role() == raft.Leader
+// removedLeaderRemains reports whether a replica that was removed from its group still takes itself
+// for the leader. It may have nobody left to learn better from, and then keeps the clients and
+// nodes that believe it waiting. Only check-quorum ends that. Some plans disable it, unlike any
+// real node, so such a run promises safety alone.
+func (r *runner) removedLeaderRemains() bool {
+	if !r.plan.Settings.NoCheckQuorum {
+		return false
+	}
+	for m := range r.cluster.Running {
+		for rep := range m.Replicas() {
+			if rep.Stopped() || rep.Raft().Role() != raft.Leader {
+				continue
+			}
+			newest := r.cluster.Member(r.cluster.LeaderOf(rep.Group())).Replica(rep.Group())
+			if newest != rep && !newest.Raft().CommittedConfiguration().Contains(uint64(rep.ID())) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // undecided reports whether a replica of a node in service may still be added to its group: its
