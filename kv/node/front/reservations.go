@@ -61,6 +61,7 @@ func ticketOf(req *kvpb.Request) reserve.Ticket {
 func (v *reservations) claim(ticket reserve.Ticket, r *replica.Replica, span reserve.Span, ready func()) {
 	if ticket.ID != 0 && leads(r) && !v.node.Run.Stopped() {
 		span.Group = r.Group()
+		ticket.QuorumRoundTrip = r.Raft().RoundTrip()
 		if v.Table.Reserve(v.node.Host.Now(), ticket, span, ready) {
 			return
 		}

@@ -7,49 +7,21 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// A reservation that ends without a write owes the time for which it has held its keys. Time pays
-// such debts off, and while they are high, no reservation of that class is granted (RES-7). It does
-// not matter whether a write has waited on this node: a client that writes to all nodes in turn
-// would otherwise lose a share of its time on each.
+// A reservation that ends without a write owes the time for which it has held its keys. As much
+// time without such a reservation pays the debt off, and while it is high, no reservation of that
+// kind is granted (RES-7). It does not matter whether a write has waited on this node: a client
+// that writes to all nodes in turn would otherwise lose a share of its time on each.
 
-const (
-	// briefShare and longShare are how many times longer it takes to pay a debt off than to run it
-	// up, for brief and for long reservations.
-	briefShare, longShare = 5, 20
-	// briefDivisor is the ratio of Limits.Hold to the hold of the longest brief reservation, which
-	// is also the debt that is always tolerated.
-	briefDivisor = 8
-	// The ID of a reservation adds up to maxSteps steps to the tolerated debt. The longest hold of
-	// its class equals stepsPerHold steps.
-	maxSteps, stepsPerHold = 8, 3
-)
-
-// class determines which reservations share a debt. Readers that say what they are cannot cost
-// transactions that write their turn, and slow readers cannot cost lists theirs.
-type class struct{ shared, brief bool }
-
-func (c class) share() time.Duration {
-	if c.brief {
-		return briefShare
-	}
-	return longShare
-}
-
-func (c class) longestHold(limit time.Duration) time.Duration {
-	if c.brief {
-		return limit / briefDivisor
-	}
-	return limit
-}
+// maxSteps bounds what the ID of a reservation can add to the tolerated debt.
+const maxSteps = 8
 
 // holding is the record of a reservation that has lost its keys.
 type holding struct {
-	class class
-	since env.Instant
-	wrote bool
+	since         env.Instant
+	shared, wrote bool
 }
 
-// debt is what the reservations of one class owe.
+// debt is what the reservations of one kind owe.
 type debt struct {
 	// paidAt is when the debt will be paid off.
 	paidAt env.Instant
@@ -57,52 +29,60 @@ type debt struct {
 	from, until env.Instant
 }
 
-// debts has the debt of each class.
+// debts keeps the debt of shared reservations apart from that of the others, so that readers cannot
+// cost transactions that write their turn.
 type debts struct {
-	byClass map[class]debt
+	shared, exclusive debt
 	// ended are the holdings that settle has not seen yet.
 	ended []holding
 }
 
+func (d *debts) of(shared bool) *debt {
+	if shared {
+		return &d.shared
+	}
+	return &d.exclusive
+}
+
 // end is called when a reservation loses its keys.
 func (d *debts) end(r *reservation) {
-	d.ended = append(d.ended, holding{r.class, r.grantedAt, r.wrote})
+	d.ended = append(d.ended, holding{r.grantedAt, r.shared, r.wrote})
 }
 
 // settle books the holdings that have just ended. One that led to a write reduces the debt, so that
 // transactions on a hot key keep their turns although some of them decide not to write.
 func (d *debts) settle(now env.Instant) {
 	for _, h := range d.ended {
-		b, owed := d.byClass[h.class], now.Sub(h.since)
+		own := d.of(h.shared)
+		owed := now.Sub(h.since)
 		switch {
 		case h.wrote:
 			owed = -owed
-		case h.since < b.until:
-			owed -= b.until.Sub(max(b.from, h.since))
-			b.from, b.until = min(b.from, h.since), now
+		case h.since < own.until:
+			owed -= own.until.Sub(max(own.from, h.since))
+			own.from, own.until = min(own.from, h.since), now
 		default:
-			b.from, b.until = h.since, now
+			own.from, own.until = h.since, now
 		}
-		b.paidAt = max(b.paidAt, h.since).Add(owed * h.class.share())
-		d.byClass[h.class] = b
+		// The time of the holding has paid off neither debt. Otherwise the two kinds could take turns,
+		// and leave writers no time at all.
+		own.paidAt = max(own.paidAt, h.since).Add(2 * owed)
+		if other := d.of(!h.shared); !h.wrote && other.paidAt > h.since {
+			other.paidAt = other.paidAt.Add(owed)
+		}
 	}
 	d.ended = d.ended[:0]
 }
 
-// forbid reports whether the debt of its class is too high for a reservation to be granted. limit
-// is Limits.Hold.
+// forbid reports whether the debt of its kind is too high for a reservation to be granted. A debt
+// of hold, which is Limits.Hold, is always tolerated.
 //
 // A reader needs the same reservation from all leaders. With a fixed threshold, their debts would
 // fall below it at different times, and each would spend its share on a reservation that fails on
 // the others. So the reservation's random ID raises the threshold by a number of steps, each half
 // as likely as the one before. Nodes whose debts are one step apart thus agree on half of their
-// grants, and a step is about what a typical reservation adds to a debt (RES-8).
-func (d *debts) forbid(now env.Instant, r *reservation, limit time.Duration) bool {
-	paidAt := d.byClass[r.class].paidAt
-	if paidAt <= now {
-		return false
-	}
+// grants (RES-8).
+func (d *debts) forbid(now env.Instant, r *reservation, hold time.Duration) bool {
 	steps := time.Duration(min(bits.LeadingZeros64(^r.ID), maxSteps))
-	step := r.class.longestHold(limit) / stepsPerHold
-	return paidAt.Sub(now)/r.class.share() > limit/briefDivisor+steps*step
+	return d.of(r.shared).paidAt.Sub(now) > hold+steps*hold/2
 }

@@ -2,12 +2,13 @@ package reserve
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testsize"
 )
 
 // holder is a client that reserves a span again and again.
@@ -67,28 +68,33 @@ func contend(t *testing.T, holders ...*holder) float64 {
 	return waited.Seconds() / total.Seconds()
 }
 
-// RES-7: however readers reserve, writers keep most of the time, and each reader gets turns.
+// RES-7: however readers reserve, writers keep half of the time, and each reader gets turns.
 func TestReadersDelayWritersForABoundedShareOfTheTime(t *testing.T) {
 	const ms = time.Millisecond
-	for name, c := range map[string]struct {
-		holder
-		most float64
-	}{
-		"slow, with a range":    {holder{span: Span{Shared: true}, hold: time.Second, works: 700 * ms}, 0.06},
-		"slow, and not shared":  {holder{span: keys("k"), hold: time.Second, works: 700 * ms}, 0.06},
-		"outlasting its hold":   {holder{span: Span{}, hold: time.Hour, works: 1100 * ms}, 0.06},
-		"brief, with a range":   {holder{span: Span{Shared: true}, hold: 100 * ms, works: 30 * ms}, 0.21},
-		"brief, and not shared": {holder{span: keys("k"), hold: 100 * ms, works: 30 * ms}, 0.21},
+	for name, h := range map[string]holder{
+		"slow, with a range":    {span: Span{Shared: true}, hold: time.Second, works: 700 * ms},
+		"slow, and not shared":  {span: keys("k"), hold: time.Second, works: 700 * ms},
+		"outlasting its hold":   {span: Span{}, hold: time.Hour, works: 4100 * ms},
+		"quick, with a range":   {span: Span{Shared: true}, hold: 100 * ms, works: 30 * ms},
+		"quick, and not shared": {span: keys("k"), hold: 100 * ms, works: 30 * ms},
 	} {
-		one, two := c.holder, c.holder
+		one, two := h, h
 		two.works += 15 * ms
-		require.Less(t, contend(t, &one, &two), c.most, name)
-		require.Greater(t, one.turns+two.turns, 10, name)
-		require.Positive(t, min(one.turns, two.turns), name)
+		// The difference is what readers may still owe at the end.
+		require.InDelta(t, 0.5, contend(t, &one, &two), 0.02, name)
+		require.Greater(t, min(one.turns, two.turns), 5, name)
 	}
 }
 
-// RES-7: readers cost neither transactions that write nor quicker readers their turns.
+// RES-7: readers that say what they are and readers that do not cannot take a half each.
+func TestBothKindsOfReadersLeaveWritersTime(t *testing.T) {
+	shared := &holder{span: Span{Shared: true}, hold: time.Second, works: 700 * time.Millisecond}
+	exclusive := &holder{span: keys("k"), hold: time.Second, works: 700 * time.Millisecond}
+	require.Less(t, contend(t, shared, exclusive), 0.7)
+	require.Greater(t, min(shared.turns, exclusive.turns), 100)
+}
+
+// RES-7: readers cost transactions that write no turns, and do not shut out quicker readers.
 func TestDebtsAreKeptApart(t *testing.T) {
 	const ms = time.Millisecond
 	slow := &holder{span: Span{Shared: true}, hold: time.Second, works: 900 * ms}
@@ -102,48 +108,53 @@ func TestDebtsAreKeptApart(t *testing.T) {
 	require.Greater(t, slow.turns, 10)
 }
 
-// readFromLeaders lets readers reserve a range on three nodes again and again, and returns for each
-// round whether all nodes have granted the reservation of one reader. A round takes a different
-// time on each node, so that their debts drift apart.
-func readFromLeaders(t *testing.T, readers, rounds int, round time.Duration) (succeeded []bool) {
-	nodes := []*rig{newRig(t, DefaultLimits()), newRig(t, DefaultLimits()), newRig(t, DefaultLimits())}
+// readFromLeaders lets readers reserve a range on five nodes again and again. It returns for each
+// round whether all nodes have granted the reservation of one reader, and the longest total time
+// for which a node has held the range. A round takes a different time on each node, so that their
+// debts drift apart.
+func readFromLeaders(t *testing.T, readers, rounds int, round time.Duration) (succeeded []bool, mostHeld time.Duration) {
+	var nodes [5]*rig
+	var total [len(nodes)]time.Duration
+	for i := range nodes {
+		nodes[i] = newRig(t, DefaultLimits())
+	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range rounds {
 		ids, grants := make([]uint64, readers), make([]int, readers)
 		for i := range ids {
 			ids[i] = random.Uint64() | 1
 		}
-		for _, n := range nodes {
+		for k, n := range nodes {
 			for _, id := range ids {
 				n.Reserve(n.now, Ticket{ID: id, Hold: 2 * round}, Span{Shared: true}, func() {})
 			}
 			n.Turn(n.now)
+			held := round - time.Duration(random.Int64N(int64(round/2)))
+			if !n.Idle() {
+				total[k] += held
+			}
 			for i, id := range ids {
 				if n.byID[id] != nil {
 					grants[i]++
 				}
 				n.Release(id)
 			}
-			held := round - time.Duration(random.Int64N(int64(round/2)))
 			n.Turn(n.now.Add(held))
 			n.now = n.now.Add(round)
 		}
 		succeeded = append(succeeded, slices.Contains(grants, len(nodes)))
 	}
-	return succeeded
+	return succeeded, slices.Max(total[:])
 }
 
-// RES-8: a reader that needs several leaders does not starve. A share of a twentieth allows one
-// round in 15 here.
+// RES-7, RES-8: readers that need several leaders do not starve, and leave half of the time.
 func TestLeadersGrantTheSameReservations(t *testing.T) {
-	const ms, rounds, window = time.Millisecond, 3000, 150
-	counts := []int{1, 10}
-	if os.Getenv("HOLDFAST_KNOWN_FAILURES") != "" {
-		counts = append(counts, 100)
-	}
+	testsize.Require(t, testsize.Full)
+	const ms, rounds, window, tolerated = time.Millisecond, 3000, 20, 5 * time.Second
 	for _, round := range []time.Duration{10 * ms, 60 * ms, 200 * ms, 500 * ms, time.Second} {
-		for _, readers := range counts {
-			succeeded := readFromLeaders(t, readers, rounds, round)
+		for _, readers := range []int{1, 10, 100} {
+			succeeded, held := readFromLeaders(t, readers, rounds, round)
+			require.Less(t, held, (rounds*round+tolerated)/2+round, "%d readers with rounds of %v", readers, round)
 			for part := range slices.Chunk(succeeded, window) {
 				require.True(t, slices.Contains(part, true), "%d readers with rounds of %v have failed %d times", readers, round, window)
 			}

@@ -18,16 +18,17 @@
 //	      another client to it is admitted. Only shared ranges may overlap.
 //	RES-2 A granted claim is reported only after the writes that were in flight on its keys have
 //	      ended, unless the reservation ends first.
-//	RES-3 A reservation holds its keys for at most Limits.Hold from its first grant, however many
-//	      claims follow, and a write is delayed for at most Limits.Hold. Delayed writes go before
-//	      the next reservation.
+//	RES-3 A reservation holds its keys for the time that it has asked for, and at most for
+//	      Limits.LongestHold, from its first grant, however many claims follow. A write is delayed
+//	      for at most that time, or for Limits.Hold if that is longer. Delayed writes go before the
+//	      next reservation.
 //	RES-4 Reservations are granted in the order of their arrival. One that has waited for
 //	      Limits.Patience is overtaken only by reservations that already hold keys.
 //	RES-5 Of two reservations that wait for each other, the older one keeps its keys.
 //	RES-6 Every callback is called exactly once, and the memory of the table is bounded.
-//	RES-7 Over time, reservations that write nothing on this node hold keys for at most a
-//	      fifth of the time if those are brief, and a twentieth if they are long. Shared and other
-//	      reservations have such shares each. A claim beyond its share is reported, but not granted.
+//	RES-7 Over time, shared reservations hold keys for no longer than the node is free of
+//	      reservations that write nothing on it, and so for at most half of the time. The same holds
+//	      for the others that write nothing. A claim beyond its share is reported, but not granted.
 //	RES-8 Nodes whose shares are used up keep granting some of the same reservations, even if their
 //	      debts differ.
 package reserve

@@ -87,13 +87,28 @@ func TestAReservationWaitsForEarlierWritesAndDelaysLaterOnes(t *testing.T) {
 // RES-3
 func TestFurtherClaimsDoNotExtendAReservation(t *testing.T) {
 	r := newRig(t, DefaultLimits())
-	r.Reserve(r.now, Ticket{ID: 1, Hold: time.Hour}, keys("a"), func() {})
+	r.Reserve(r.now, Ticket{ID: 1, Hold: time.Second}, keys("a"), func() {})
 	r.after(time.Second / 2)
 	r.write("w", 0, "a")
 	r.claim(1, keys("a"))
 	r.after(time.Second/2-1, "1")
 	r.after(1, "w")
 	require.True(t, r.Idle())
+}
+
+// RES-3: a client can ask for the time that slow links need, but not for more.
+func TestTheLongestHoldDependsOnTheRoundTrip(t *testing.T) {
+	for roundTrip, longest := range map[time.Duration]time.Duration{
+		0: 4 * time.Second, 250 * time.Millisecond: 6 * time.Second, time.Hour: 8 * time.Second,
+	} {
+		r := newRig(t, DefaultLimits())
+		r.Reserve(r.now, Ticket{ID: 1, Hold: time.Hour, QuorumRoundTrip: roundTrip}, keys("a"), func() {})
+		r.after(0)
+		r.write("w", 0, "a")
+		r.after(longest - 1)
+		r.after(1, "w")
+		require.True(t, r.Idle())
+	}
 }
 
 // RES-3: the keys of the write are never free at the same time, because each new reservation

@@ -18,6 +18,8 @@ type Ticket struct {
 	Since int64
 	// Hold is how long the reservation wants to keep its keys.
 	Hold time.Duration
+	// QuorumRoundTrip is measured by the leader, and allows a longer Hold on slow links.
+	QuorumRoundTrip time.Duration
 }
 
 // Table holds the reservations of one node, and the writes that they wait for or delay.
@@ -71,7 +73,8 @@ type reservation struct {
 	// commitDelayed is set once a write of the transaction has had to wait for another reservation.
 	commitDelayed bool
 
-	class class
+	// shared is Span.Shared of the first claim.
+	shared bool
 	// wrote is set once the transaction has tried to write on this node.
 	wrote bool
 }
@@ -97,7 +100,6 @@ func (c *claim) reported() bool { return c.ready == nil }
 func New(limits Limits, alone func() bool) *Table {
 	return &Table{
 		limits: limits, alone: alone, partitions: map[raft.GroupID]*partition{}, byID: map[uint64]*reservation{}, next: env.Never,
-		debts: debts{byClass: map[class]debt{}},
 	}
 }
 
@@ -124,9 +126,8 @@ func (t *Table) Reserve(now env.Instant, ticket Ticket, span Span, ready func())
 	}
 	r := t.byID[ticket.ID]
 	if r == nil {
-		r = &reservation{Ticket: ticket}
-		r.Hold = min(r.Hold, t.limits.Hold)
-		r.class = class{shared: span.Shared, brief: r.Hold <= t.limits.Hold/briefDivisor}
+		r = &reservation{Ticket: ticket, shared: span.Shared}
+		r.Hold = min(r.Hold, t.limits.LongestHold(r.QuorumRoundTrip))
 		t.byID[r.ID] = r
 	}
 	r.wrote = r.wrote || span.Deleted

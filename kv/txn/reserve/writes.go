@@ -2,6 +2,7 @@ package reserve
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/limit"
@@ -49,6 +50,8 @@ type delayedWrite struct {
 	waiting
 	size    int
 	proceed func()
+	// hold is the Ticket.Hold of the reservation that the write waits for.
+	hold time.Duration
 }
 
 // Admit starts a write and returns true, unless another reservation holds one of its keys (RES-1).
@@ -77,7 +80,7 @@ func (t *Table) Delay(now env.Instant, w *Write, size int, proceed func()) bool 
 	if r := t.byID[w.Reservation]; r != nil {
 		r.commitDelayed = true
 	}
-	t.delayed = append(t.delayed, &delayedWrite{w, t.arrive(now), size, proceed})
+	t.delayed = append(t.delayed, &delayedWrite{Write: w, waiting: t.arrive(now), size: size, proceed: proceed})
 	t.delayedBytes += size
 	return true
 }
@@ -157,16 +160,20 @@ func (c *claim) isWrittenBy(w *Write) bool {
 // resumeWrites starts the delayed writes whose keys are free or whose time is up (RES-3).
 func (t *Table) resumeWrites(now env.Instant) {
 	t.delayed = slices.DeleteFunc(t.delayed, func(w *delayedWrite) bool {
-		p, until := t.partition(w.Group), w.since.Add(t.limits.Hold)
-		if holder := t.holderOf(p, w.Write); holder != nil && !t.limits.Observer.If(limit.ReservationRevoked, now >= until) {
-			if own := t.byID[w.Reservation]; own != nil {
-				t.breakDeadlock(now, own, holder, w.since)
-			}
-			t.next = min(t.next, until)
-			return false
+		holder := t.holderOf(t.partition(w.Group), w.Write)
+		if holder != nil {
+			w.hold = holder.Hold
 		}
-		t.resume(w)
-		return true
+		until := w.since.Add(max(t.limits.Hold, w.hold))
+		if holder == nil || t.limits.Observer.If(limit.ReservationRevoked, now >= until) {
+			t.resume(w)
+			return true
+		}
+		if own := t.byID[w.Reservation]; own != nil {
+			t.breakDeadlock(now, own, holder, w.since)
+		}
+		t.next = min(t.next, until)
+		return false
 	})
 }
 

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/txn/reserve
     func: debts.forbid
-    old: 'steps*step'
-    new: 'min(steps*step, limit/briefDivisor)'
+    old: 'steps*hold/2'
+    new: '0*steps'
