@@ -31,8 +31,9 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 //
 // A transaction does not starve. After two conflicts, or if another transaction has reserved one of
 // its keys, it waits for its turn and reserves the keys that it reads. The writes of other clients
-// to those keys then wait until it commits, for at most a second. An attempt that takes longer than
-// that may keep conflicting. f should not write these keys other than through tx.
+// to those keys then wait until it commits, for at most a second or, on slow links, eight
+// round trips. An attempt that takes longer than that may keep conflicting. f should not write
+// these keys other than through tx.
 //
 // A transaction that only reads is retried on a consistent copy of what it has read before. It then
 // ends however long f takes, and no write waits for f.
@@ -79,7 +80,7 @@ func (c *Client) runTxn(ctx context.Context, mayCopy bool, f func(tx *Tx) error)
 	}
 }
 
-// releaseTimeout limits the attempt to end a reservation, which expires after this time anyway.
+// releaseTimeout limits the attempt to end a reservation, which expires by itself anyway.
 const releaseTimeout = time.Second
 
 // release ends the reservation of an attempt in the background, if that is necessary.

@@ -65,9 +65,27 @@ func (e *environment) dial(ctx context.Context, address string) (net.Conn, error
 // delayLinks makes every message of a test in virtual time take about the given time. It must be
 // called before the cluster starts.
 func (e *environment) delayLinks(delay time.Duration) {
-	e.network.SetLinks(func(memnet.Route) memnet.Link { return memnet.Link{Delay: delay * 3 / 4, Jitter: delay / 2} })
+	e.network.SetLinks(func(memnet.Route) memnet.Link { return linkWithDelay(delay) })
 	// The link from a machine to itself cannot be changed, so connections come from another one.
 	e.dialer = e.network.Start(netip.MustParseAddr("127.0.0.2"))
+}
+
+// distantDialer returns a dialer for clients whose messages take about the given time, while those
+// between nodes take a millisecond. It replaces delayLinks.
+func (e *environment) distantDialer(delay time.Duration) func(context.Context, string) (net.Conn, error) {
+	distant := netip.MustParseAddr("127.0.0.3")
+	e.delayLinks(time.Millisecond)
+	e.network.SetLinks(func(r memnet.Route) memnet.Link {
+		if r.From == distant || r.To == distant {
+			return linkWithDelay(delay)
+		}
+		return linkWithDelay(time.Millisecond)
+	})
+	return e.network.Start(distant).Dial
+}
+
+func linkWithDelay(delay time.Duration) memnet.Link {
+	return memnet.Link{Delay: delay * 3 / 4, Jitter: delay / 2}
 }
 
 // bubbleAbandoned is set once a library has frozen a bubble, whose goroutines then never end.

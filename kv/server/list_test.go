@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -99,26 +98,33 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 // tokens is the number of keys that moveTokens keeps under the prefix "token/".
 const tokens = 4
 
-// moveTokens moves tokens between keys without a pause until the test ends. A List that is not
-// atomic finds too many or too few, and one that can starve does not return.
-func moveTokens(t *testing.T, cl *client.Client) {
-	key := func(token, n int) []byte { return fmt.Appendf(nil, "token/%d/%d", n%7, token) }
+// places is the number of keys between which a token moves.
+const places = 7
+
+func tokenKey(token, move int) []byte { return fmt.Appendf(nil, "token/%d/%d", move%places, token) }
+
+// moveTokens moves tokens between keys without a pause until the test ends, and counts the moves. A
+// List that is not atomic finds too many or too few, and one that can starve does not return.
+func moveTokens(t *testing.T, cl *client.Client) *atomic.Int64 {
+	var moves atomic.Int64
 	ctx := t.Context()
 	var writers sync.WaitGroup
 	t.Cleanup(writers.Wait)
 	for token := range tokens {
-		_, err := cl.Put(ctx, key(token, 0), nil)
+		_, err := cl.Put(ctx, tokenKey(token, 0), nil)
 		require.NoError(t, err)
 		writers.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
-				move := []client.Item{{Kind: client.KindDelete, Key: key(token, n)}, {Kind: client.KindPut, Key: key(token, n+1)}}
+				move := []client.Item{{Kind: client.KindDelete, Key: tokenKey(token, n)}, {Kind: client.KindPut, Key: tokenKey(token, n+1)}}
 				if _, err := cl.Batch(ctx, move); err != nil && ctx.Err() == nil {
 					t.Error(err)
 					return
 				}
+				moves.Add(1)
 			}
 		})
 	}
+	return &moves
 }
 
 // countTokens lists the tokens of moveTokens several times.
@@ -130,8 +136,7 @@ func countTokens(t *testing.T, cl *client.Client, times int) {
 	}
 }
 
-// Lists only get a share of the time (RES-7), which shrinks when a busy machine makes them slow. So
-// the test also runs in virtual time, where the race detector does not affect that share.
+// CORE-28. Parallel threads and the delays of a network each produce other races with the writes.
 func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
@@ -146,37 +151,12 @@ func TestListIsAtomicUnderConstantWrites(t *testing.T) {
 			countTokens(t, cl, 30)
 		}
 		t.Run(name, func(t *testing.T) {
-			if race.Enabled && name == "all leaders" && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-				t.Skip("a known failure with the race detector on slow machines: see testsuite/testdata/failing/README.md")
-			}
 			t.Parallel()
 			test(t)
 		})
 		runInVirtualTime(t, name+" in virtual time", func(t *testing.T) {
 			environmentOf(t).delayLinks(2 * time.Millisecond)
 			test(t)
-		})
-	}
-}
-
-// RES-8: lists that have used up their share of the time still get the range from all leaders.
-func TestListsEndOnSlowLinks(t *testing.T) {
-	testsize.Require(t, testsize.Long)
-	t.Parallel()
-	roundTrips := []time.Duration{20 * time.Millisecond, 120 * time.Millisecond}
-	if os.Getenv("HOLDFAST_KNOWN_FAILURES") != "" {
-		roundTrips = append(roundTrips, 500*time.Millisecond)
-	}
-	for _, roundTrip := range roundTrips {
-		runInVirtualTime(t, roundTrip.String(), func(t *testing.T) {
-			environmentOf(t).delayLinks(roundTrip / 2)
-			c := startCluster(t, 3, func(cfg *Config) {
-				listLayouts["all leaders"](cfg)
-				cfg.ElectionTimeout = 3 * time.Second
-			})
-			cl := c.client(client.Config{RequestTimeout: 1500 * roundTrip})
-			moveTokens(t, cl)
-			countTokens(t, cl, 30)
 		})
 	}
 }

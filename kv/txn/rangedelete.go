@@ -9,7 +9,8 @@ import (
 
 // RangeDeleteHold is how long a range delete reserves its range. It always does so before it takes
 // locks, because a busy range is hardly ever free of the key locks of other transactions (TPC-9).
-const RangeDeleteHold = time.Second
+// The time suffices for those to end with round trips of 500 ms.
+const RangeDeleteHold = 4 * time.Second
 
 // deletesRange reports whether the transaction deletes a range. Each part then has that one
 // operation.

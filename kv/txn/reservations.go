@@ -25,8 +25,14 @@ type Reservations interface {
 	CanReserveRemotely() bool
 }
 
-// firstHold is how long a coordinator first reserves keys. The time doubles with each retry.
-const firstHold = 100 * time.Millisecond
+const (
+	// firstHold is how long a coordinator first reserves keys. The time doubles with each retry, up to
+	// a second.
+	firstHold = 100 * time.Millisecond
+	// On slow links, the hold is the time of votesPerHold votes instead, or eight round trips. The
+	// transactions in progress have to end in that time, and the prepare requests have to arrive.
+	votesPerHold = 4
+)
 
 // usedKeys adapts the operations of a part to reserve.Operations. Keys that are only read count
 // too, because a prepared part locks them.
@@ -97,15 +103,24 @@ func (c *coordination) reserve() {
 	if c.Ticket.ID == 0 {
 		c.Ticket.ID, c.Ticket.Since, c.ownTicket = m.rng.Uint64()|1, cmp.Or(c.Ticket.Since, m.outbox.node.WallNow()), true
 	}
-	c.Ticket.Hold = max(c.Ticket.Hold, firstHold<<min(max(c.retries-1, 0), 4))
-	if c.deletesRange() {
-		c.Ticket.Hold = RangeDeleteHold
-	}
+	c.Ticket.Hold = max(c.Ticket.Hold, c.hold())
 	c.phase, c.sends, c.awaited = reserving, 0, c.awaited[:0]
 	for _, p := range c.Parts {
 		c.awaited = append(c.awaited, p.Group)
 	}
 	c.sendReserves()
+}
+
+// hold returns for how long the next attempt reserves its keys.
+func (c *coordination) hold() time.Duration {
+	if c.deletesRange() {
+		return RangeDeleteHold
+	}
+	hold := min(firstHold<<min(max(c.retries-1, 0), 4), time.Second)
+	for _, p := range c.Parts[1:] {
+		hold = max(hold, votesPerHold*c.manager.timeouts.latency[p.Group])
+	}
+	return hold
 }
 
 // sendReserves asks the partitions that have not granted the reservation yet.

@@ -50,6 +50,7 @@ type listRun struct {
 	began  env.Instant
 	// reservation is the List's own, once it has had too many conflicts.
 	reservation *Reservation
+	holds       holdTimer
 	open        []*op
 	attempts    int
 	err         *Error
@@ -122,7 +123,7 @@ func (l *lister) countRound(now env.Instant, o *op) {
 	run := o.list
 	run.rounds++
 	if run.rounds > optimisticRounds && o.spec.Reservation == nil {
-		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: holdFor(now.Sub(run.began)), Shared: true}
+		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: run.holds.after(now.Sub(run.began)), Shared: true}
 	}
 	run.began, run.counted = now, true
 }
@@ -187,6 +188,7 @@ func (l *lister) takeShare(now env.Instant, run *listRun) (share []uint64) {
 // sent.
 func (l *lister) answered(now env.Instant, o *op, ep int, resp *kvpb.Response, sent env.Instant) {
 	run, call := o.parent.list, o.listCall
+	run.holds.observe(now.Sub(sent))
 	if malformed := run.record(call, resp); malformed != "" {
 		l.dispatcher.giveUp(now, o, ReasonBadAnswer, malformed)
 		return
@@ -299,6 +301,8 @@ func (run *listRun) neededRange() kvop.Range {
 }
 
 func (run *listRun) result() (r Result) {
+	// A transaction that depends on such a range would conflict without a reservation of its own.
+	r.contended = run.reservation != nil
 	if run.spec.CountOnly {
 		for _, s := range run.sources {
 			r.Count += s.count

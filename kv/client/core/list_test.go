@@ -2,6 +2,7 @@ package core
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,6 +90,28 @@ func TestListOfSeveralLeadersIsValidatedAndThenReserved(t *testing.T) {
 		s.checked(two, kvpb.Code_OK)
 	}
 	s.listed(true, "a", "b")
+}
+
+// CORE-40: on slow links, a List reserves its range for more than a second, and tells a transaction
+// that it has had to.
+func TestListReservesForTwoRoundsOnSlowLinks(t *testing.T) {
+	const roundTrip = 400 * time.Millisecond
+	s := shardScript(t, 2, 2, nil)
+	s.submit(Op{Kind: List, List: &ListSpec{}})
+	var hold uint32
+	for _, code := range []kvpb.Code{kvpb.Code_CONDITION_FAILED, kvpb.Code_CONDITION_FAILED, kvpb.Code_OK} {
+		one, two := s.next(), s.next()
+		hold = one.Request.ReservationHoldMs
+		s.now = s.now.Add(roundTrip)
+		s.answer(one, rangePage(one))
+		s.answer(two, rangePage(two))
+		one, two = s.next(), s.next()
+		s.now = s.now.Add(roundTrip)
+		s.checked(one, code)
+		s.checked(two, code)
+	}
+	require.EqualValues(t, (4 * roundTrip).Milliseconds(), hold)
+	require.True(t, s.completion().Result.contended)
 }
 
 func TestListFollowsPartitionsThatAreLedElsewhere(t *testing.T) {

@@ -236,7 +236,8 @@ type Result struct {
 	lastDelete uint64
 	// lockPlace is the answer to Op.lockQuery, or nil if the node has ignored the query.
 	lockPlace *kvpb.LockPlace
-	// contended is set if another transaction had reserved a key that was read.
+	// contended is set if another transaction had reserved a key that was read, or if a List has had
+	// to reserve its range.
 	contended bool
 }
 

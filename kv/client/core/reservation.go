@@ -15,8 +15,8 @@ type Reservation struct {
 	// Since is when the transaction began, in nanoseconds since the Unix epoch. If reservations
 	// wait for each other, the older one wins.
 	Since int64
-	// Hold is how long a node keeps the reservation once it has granted it. Nodes limit it to a
-	// second.
+	// Hold is how long a node keeps the reservation once it has granted it. Nodes limit it to four
+	// seconds, and those of older versions to one.
 	Hold time.Duration
 	// Shared says that no write will follow, so other readers may reserve the same range.
 	Shared bool
@@ -31,4 +31,34 @@ func (v *Reservation) fill(r *kvpb.Request) {
 		r.ReservationHoldMs = uint32(min(max(v.Hold, 0), time.Hour) / time.Millisecond)
 		r.ReservationShared, r.ReservationRelease = v.Shared, v.Release
 	}
+}
+
+// An attempt reserves its keys for at least minHold, and for at most the larger of maxHold and
+// maxHoldRoundTrips. Those suffice for the transactions in progress to end, which takes up to four
+// round trips, and for a read and its check.
+const (
+	minHold           = 100 * time.Millisecond
+	maxHold           = time.Second
+	maxHoldRoundTrips = 8
+)
+
+// holdTimer decides for how long the attempts of one list or transaction reserve their keys.
+type holdTimer struct {
+	// roundTrip is the shortest time that a request has taken, if measured is set.
+	roundTrip time.Duration
+	measured  bool
+}
+
+// observe notes the time that a request has taken.
+func (h *holdTimer) observe(took time.Duration) {
+	if !h.measured || took < h.roundTrip {
+		h.roundTrip = took
+		h.measured = true
+	}
+}
+
+// after returns the hold for an attempt, given the duration of the last one.
+func (h *holdTimer) after(last time.Duration) time.Duration {
+	longest := max(maxHold, maxHoldRoundTrips*h.roundTrip)
+	return min(max(2*last, minHold), longest)
 }

@@ -66,20 +66,17 @@ func TestTxnRunReservesIfACopyDoesNotSuffice(t *testing.T) {
 	require.Nil(t, run.turn.toCopy)
 }
 
-// CORE-40: a reader asks for twice the time that it took, however often it conflicts, and for no
-// reservation that it would outlast.
+// CORE-40: a reader asks for twice the time that it took, however often it conflicts, but on
+// fast links for no more than a second.
 func TestAReaderReservesOnlyWhatItNeeds(t *testing.T) {
-	for took, hold := range map[time.Duration]time.Duration{0: minHold, 300 * time.Millisecond: 600 * time.Millisecond, 2 * time.Second: 0} {
+	for took, hold := range map[time.Duration]time.Duration{0: minHold, 300 * time.Millisecond: 600 * time.Millisecond, 2 * time.Second: maxHold} {
 		run := NewTxnRun(TxnSpec{Reserve: true})
 		conflictedReader(t, conflictedReader(t, run, took), took)
 		for range 3 {
 			run.Begin(txnStart)
 			step, _ := run.Read(keyA, keyB)
-			if r := step.Op.Reservation; hold == 0 {
-				require.Nil(t, r)
-			} else {
-				require.Equal(t, &Reservation{ID: r.ID, Hold: hold, Shared: true}, r)
-			}
+			r := step.Op.Reservation
+			require.Equal(t, &Reservation{ID: r.ID, Hold: hold, Shared: true}, r)
 			run.Completed(txnStart, succeeded(there("old", 1), there("old", 1)))
 			run.Finish(nil)
 			run.Completed(txnStart.Add(took), succeeded(there("new", 2), there("old", 1)))

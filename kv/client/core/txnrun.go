@@ -249,7 +249,7 @@ func (r *TxnRun) Finish(funcErr error) TxnStep {
 // Completed reports the completion of the operation of the last step.
 func (r *TxnRun) Completed(now env.Instant, done *Completion) TxnStep {
 	r.expect("Completed", TxnRead, TxnCommit, TxnValidate)
-	r.turn.lastRead = now
+	r.turn.operationEnded(now)
 	if r.turn.completed(&r.step, done) {
 		r.attempt.void = true
 	}

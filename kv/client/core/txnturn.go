@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -15,10 +14,6 @@ import (
 const (
 	// reserveAfter is the number of conflicts after which a transaction reserves its keys.
 	reserveAfter = 2
-	// minHold and maxHold bound the time for which an attempt asks. Between them it asks for twice
-	// as long as the previous attempt took or, in a transaction that writes, had asked for.
-	minHold = 100 * time.Millisecond
-	maxHold = time.Second
 	// maxReservedAtOnce is the default of Config.MaxItems, which bounds the keys of one read.
 	maxReservedAtOnce = 1024
 )
@@ -31,7 +26,7 @@ type txnTurn struct {
 	allowed bool
 	since   int64
 	// conflicts counts the failed attempts. contended is set once a read has met the reservation of
-	// another transaction.
+	// another transaction, or a list has had to reserve its range.
 	conflicts int
 	contended bool
 	// writes is set once an attempt has had a write.
@@ -44,6 +39,7 @@ type txnTurn struct {
 	// is its reservation, or nil.
 	began, lastRead env.Instant
 	current         *Reservation
+	holds           holdTimer
 	// expected are the keys that the previous attempt read, until this attempt has claimed them.
 	expected [][]byte
 	// claimed are the reads whose keys may still be reserved. claimedKeys has the keys that the
@@ -76,11 +72,10 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 		t.toCopy = previous.readSet()
 		return
 	}
-	// A reader that outlasts its reservation would delay writers for nothing.
-	if !t.wanted() || !t.writes && last > maxHold {
+	if !t.wanted() {
 		return
 	}
-	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: holdFor(last), Shared: !t.writes}
+	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: t.holds.after(last), Shared: !t.writes}
 	t.claimedKeys = map[string]bool{}
 	for _, k := range previous.keys {
 		if k.read.Kind != 0 {
@@ -89,8 +84,12 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 	}
 }
 
-// holdFor returns how long to reserve keys for an attempt, given the duration of the last one.
-func holdFor(last time.Duration) time.Duration { return min(max(2*last, minHold), maxHold) }
+// operationEnded notes when an operation of the attempt has ended. Of the intervals between those
+// times, the shortest contains the least work of the function, and so counts as the round trip.
+func (t *txnTurn) operationEnded(now env.Instant) {
+	t.holds.observe(now.Sub(max(t.began, t.lastRead)))
+	t.lastRead = now
+}
 
 // withExpected appends the other keys of the previous attempt to the first read of an attempt.
 // Transactions that claim all their keys at once rarely wait for each other.

@@ -53,6 +53,23 @@ func TestTxnRunReservesAfterTwoConflicts(t *testing.T) {
 	}
 }
 
+// CORE-40: slow links allow a longer reservation, but a slow function does not.
+func TestTxnRunReservesForAtMostEightRoundTrips(t *testing.T) {
+	const ms, work = time.Millisecond, time.Minute
+	for roundTrip, hold := range map[time.Duration]time.Duration{10 * ms: time.Second, 400 * ms: 3200 * ms} {
+		run, at := NewTxnRun(TxnSpec{Reserve: true}), time.Duration(0)
+		for range reserveAfter {
+			readStep(t, run, at)
+			run.Completed(txnStart.Add(at+roundTrip), succeeded(there("old", 1)))
+			run.Tx().Put(keyA, nil, 0)
+			run.Finish(nil)
+			at += work
+			run.Completed(txnStart.Add(at), conditionFailed(""))
+		}
+		require.Equal(t, hold, readStep(t, run, at).Op.Reservation.Hold)
+	}
+}
+
 // CORE-40: a retry claims all keys of the previous attempt at once. Those that it does not read
 // again are no conditions, and must be released.
 func TestTxnRunClaimsTheKeysOfTheLastAttempt(t *testing.T) {

@@ -94,7 +94,6 @@ func (t *interactive) Complete(c *workload.Client, d *core.Completion) bool {
 			t.recordConflict(t.step.Op.Items, d.Result.Items)
 		}
 		t.judgeConflict()
-		t.turn.previous = t.driver.run.World.Now().Sub(t.turn.began)
 		t.retry(c, next.Until)
 	default:
 		t.ended = true

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/limit"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 )
 
@@ -21,8 +22,6 @@ const (
 	freeConflicts = 2
 	// assuredHold is the shortest time for which a transaction reserves its keys.
 	assuredHold = 100 * time.Millisecond
-	// longestHold is the longest time for which a transaction reserves its keys.
-	longestHold = time.Second
 	// rivalWrites limits the writes of one rival during one attempt.
 	rivalWrites = 4
 )
@@ -32,9 +31,8 @@ type turn struct {
 	// began and disturbances are the time and Driver.disturbances at the start of the attempt.
 	began        env.Instant
 	disturbances int64
-	// hold is how long the attempt has asked nodes to keep its reservation, and previous is how long
-	// the attempt before it took.
-	hold, previous time.Duration
+	// hold is how long the attempt has asked nodes to keep its reservation.
+	hold time.Duration
 	// unfair counts the undisturbed attempts that conflicted.
 	unfair int
 }
@@ -49,16 +47,14 @@ func (d *Driver) disturbances() int64 {
 func (t *interactive) judgeConflict() {
 	d := t.driver
 	hold := max(t.turn.hold, assuredHold)
+	limits := reserve.DefaultLimits()
 	if ms, small := d.run.Plan.Limits[limit.ReservationHold]; small {
-		hold = min(hold, time.Duration(ms)*time.Millisecond)
+		limits.Hold = time.Duration(ms) * time.Millisecond
 	}
+	hold = min(hold, limits.LongestHold(0))
 	// A third of the time is left for clocks that run fast (netsim.MaxDrift).
 	took := d.run.World.Now().Sub(t.turn.began)
 	if t.retries < freeConflicts || took >= hold*2/3 || d.disturbances() != t.turn.disturbances {
-		return
-	}
-	// A reader that has outlasted any reservation does not delay writers with another one.
-	if !t.writes() && t.turn.previous >= longestHold*2/3 {
 		return
 	}
 	// Below feature level 7, a participant on another node does not keep a reservation if the
