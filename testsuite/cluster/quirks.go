@@ -57,7 +57,7 @@ type quirks struct {
 	// (ENV-3).
 	ended [env.NumLanes][]env.Job
 	// logBegan is when the newest job of the log was submitted, by the node's clock. logTook is how
-	// long the node waited for the last one whose completion was late, until another one ends.
+	// long the node waited for the last one. It is only measured under the quirk LateDone.
 	logBegan env.Instant
 	logTook  time.Duration
 }
@@ -151,6 +151,13 @@ type lateJob struct {
 	lane   env.Lane
 }
 
+// noteEnd records that the node learns of the job's completion now.
+func (j *lateJob) noteEnd() {
+	if q := j.quirks; j.lane == env.LaneWAL {
+		q.logTook = q.member.Process.Host().Now().Sub(q.logBegan)
+	}
+}
+
 // Done implements env.Job.
 func (j *lateJob) Done() {
 	q, waiting := j.quirks, &j.quirks.ended[j.lane]
@@ -160,9 +167,7 @@ func (j *lateJob) Done() {
 	}
 	late, so := q.happens(LateDone, q.LateDone, q.timeout())
 	if !so {
-		if j.lane == env.LaneWAL {
-			q.logTook = 0
-		}
+		j.noteEnd()
 		j.Job.Done()
 		return
 	}
@@ -170,9 +175,7 @@ func (j *lateJob) Done() {
 	q.after(late, func() {
 		all := *waiting
 		*waiting = nil
-		if j.lane == env.LaneWAL {
-			q.logTook = q.member.Process.Host().Now().Sub(q.logBegan)
-		}
+		j.noteEnd()
 		for _, job := range all {
 			job.Done()
 		}

@@ -136,6 +136,7 @@ func (r *replica) checkTimer() {
 	}
 	config := r.core.Configuration()
 	if config.IsVoter(uint64(r.cfg.ID)) && len(config.Members) > 1 && !r.core.Status().Removed {
-		r.broken("timer", "is a %v with no deadline in the next %v", r.core.Role(), limit)
+		r.broken("timer", "is a %v with no deadline in the next %v, after %d failed campaigns and with log writes of %v",
+			r.core.Role(), limit, r.election.failures, r.disk.logLatency)
 	}
 }
