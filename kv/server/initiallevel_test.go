@@ -65,7 +65,8 @@ func TestMixedProgramsBeginAtTheirCommonLevel(t *testing.T) {
 }
 
 // Goal: NODE-17, a late initial member with an older program gets nothing to apply, neither from
-// the log nor in a Raft snapshot. The leader says why, and the member catches up once it is upgraded.
+// the log nor in a Raft snapshot. The leader says why, and the member catches up after an
+// upgrade.
 func TestLateMemberWithAnOlderProgramGetsNoData(t *testing.T) {
 	for _, older := range []uint64{feature.LevelFirst, feature.MaxLevel - 1} {
 		for _, compacted := range []bool{false, true} {

@@ -9,9 +9,9 @@ specification:
   class: other-layer
 edits:
   - package: kv/node/control
-    func: Upgrader.bootstrap
-    old: 'u.raiseCluster(u.cfg.MaxLevel, nil)'
-    new: 'u.raiseCluster(u.cfg.MaxLevel-1, nil)'
+    func: initialLevel.lowestSupported
+    old: 'level := l.cfg.MaxLevel'
+    new: 'level := max(l.cfg.MaxLevel-1, 2)'
   - package: kv/node/control
     func: Upgrader.autoRaise
     old: 'highest := u.cfg.MaxLevel'
