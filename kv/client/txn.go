@@ -31,9 +31,9 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 //
 // A transaction does not starve. After two conflicts, or if another transaction has reserved one of
 // its keys, it waits for its turn and reserves the keys that it reads. The writes of other clients
-// to those keys then wait until it commits, for at most a second or, on slow links, eight
-// round trips. An attempt that takes longer than that may keep conflicting. f should not write
-// these keys other than through tx.
+// to those keys then wait until it commits, for at most a second, or a few seconds on slow
+// links. An attempt that takes longer than that may keep conflicting. f should not write these keys
+// other than through tx.
 //
 // A transaction that only reads is retried on a consistent copy of what it has read before. It then
 // ends however long f takes, and no write waits for f.

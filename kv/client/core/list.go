@@ -123,7 +123,7 @@ func (l *lister) countRound(now env.Instant, o *op) {
 	run := o.list
 	run.rounds++
 	if run.rounds > optimisticRounds && o.spec.Reservation == nil {
-		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: run.holds.after(now.Sub(run.began)), Shared: true}
+		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: run.holds.after(now.Sub(run.began), 0), Shared: true}
 	}
 	run.began, run.counted = now, true
 }

@@ -57,8 +57,10 @@ func (h *holdTimer) observe(took time.Duration) {
 	}
 }
 
-// after returns the hold for an attempt, given the duration of the last one.
-func (h *holdTimer) after(last time.Duration) time.Duration {
-	longest := max(maxHold, maxHoldRoundTrips*h.roundTrip)
+// after returns the hold for an attempt, given the duration of the last one. operations counts the
+// reads, validations and commits of a transaction, each of which can take two more round trips.
+func (h *holdTimer) after(last time.Duration, operations int) time.Duration {
+	roundTrips := time.Duration(maxHoldRoundTrips + 2*operations)
+	longest := max(maxHold, roundTrips*h.roundTrip)
 	return min(max(2*last, minHold), longest)
 }

@@ -40,6 +40,8 @@ type txnTurn struct {
 	began, lastRead env.Instant
 	current         *Reservation
 	holds           holdTimer
+	// operations counts the operations of the current attempt that have ended.
+	operations int
 	// expected are the keys that the previous attempt read, until this attempt has claimed them.
 	expected [][]byte
 	// claimed are the reads whose keys may still be reserved. claimedKeys has the keys that the
@@ -66,6 +68,8 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 	}
 	t.began, t.current, t.expected, t.claimed, t.toCopy = now, nil, nil, nil, nil
 	t.claimedKeys = nil
+	hold := t.holds.after(last, t.operations)
+	t.operations = 0
 	// If a copy has not sufficed, what the function reads depends on keys that keep changing.
 	t.copies = t.mayCopy && previous != nil && len(previous.required) == 0 && !t.writes && !t.copies
 	if t.copies {
@@ -75,7 +79,7 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 	if !t.wanted() {
 		return
 	}
-	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: t.holds.after(last), Shared: !t.writes}
+	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: hold, Shared: !t.writes}
 	t.claimedKeys = map[string]bool{}
 	for _, k := range previous.keys {
 		if k.read.Kind != 0 {
@@ -89,6 +93,7 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 func (t *txnTurn) operationEnded(now env.Instant) {
 	t.holds.observe(now.Sub(max(t.began, t.lastRead)))
 	t.lastRead = now
+	t.operations++
 }
 
 // withExpected appends the other keys of the previous attempt to the first read of an attempt.

@@ -54,9 +54,9 @@ func TestTxnRunReservesAfterTwoConflicts(t *testing.T) {
 }
 
 // CORE-40: slow links allow a longer reservation, but a slow function does not.
-func TestTxnRunReservesForAtMostEightRoundTrips(t *testing.T) {
+func TestTxnRunReservesLongerOnSlowLinks(t *testing.T) {
 	const ms, work = time.Millisecond, time.Minute
-	for roundTrip, hold := range map[time.Duration]time.Duration{10 * ms: time.Second, 400 * ms: 3200 * ms} {
+	for roundTrip, hold := range map[time.Duration]time.Duration{10 * ms: time.Second, 400 * ms: (8 + 2*2) * 400 * ms} {
 		run, at := NewTxnRun(TxnSpec{Reserve: true}), time.Duration(0)
 		for range reserveAfter {
 			readStep(t, run, at)

@@ -4,7 +4,7 @@ origin: own
 source: "Holdfast e9417378"
 directed:
   package: ./kv/client/core
-  run: TestTxnRunReservesForAtMostEightRoundTrips
+  run: TestTxnRunReservesLongerOnSlowLinks
 edits:
   - package: kv/client/core
     func: txnTurn.operationEnded

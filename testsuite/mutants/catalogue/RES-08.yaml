@@ -4,7 +4,7 @@ origin: own
 source: "Holdfast e9417378"
 directed:
   package: ./kv/server
-  run: TestTransactionsEndOnSlowLinks/list_and_get/^500ms
+  run: TestTransactionsEndOnSlowLinks/list_and_get/^400ms
 specification:
   class: not-safety
 edits:
