@@ -1,8 +1,11 @@
 package consensus
 
 import (
+	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -67,4 +70,33 @@ func (e *election) extend(usual, timeout time.Duration, role raft.Role, logLaten
 		limit += min(writes, maxDiskTimeouts*timeout)
 	}
 	return limit
+}
+
+// peerDelays has the delays that each node was last told of by its peers. Elections also wait for
+// the disks of the other voters.
+type peerDelays map[int][]delayReport
+
+type delayReport struct {
+	from  env.NodeID
+	kind  envelope.Kind
+	delay time.Duration
+}
+
+// note records a payload that a node receives, if it reports a delay.
+func (d peerDelays) note(node int, from env.NodeID, payload []byte) {
+	kind := envelope.KindOf(payload)
+	if kind != envelope.KindProbe && kind != envelope.KindSyncTime {
+		return
+	}
+	if m, err := envelope.Decode(payload); err == nil {
+		others := slices.DeleteFunc(d[node], func(r delayReport) bool { return r.from == from && r.kind == kind })
+		d[node] = append(others, delayReport{from, kind, max(m.Probe.Delay, m.SyncTime)})
+	}
+}
+
+func (d peerDelays) longest(node int) (longest time.Duration) {
+	for _, r := range d[node] {
+		longest = max(longest, r.delay)
+	}
+	return longest
 }

@@ -16,12 +16,13 @@ type checker struct {
 	// input is the message that a replica is handling. The simulation handles one at a time.
 	input input
 	// dropped is the number of payloads that the receiving node had dropped before that message.
-	dropped uint64
+	dropped    uint64
+	peerDelays peerDelays
 }
 
 // New returns the checker for a run.
 func New(e *rules.Env) rules.Checker {
-	return &checker{env: e, nodes: make([][]*replica, e.Cluster.Size()+1)}
+	return &checker{env: e, nodes: make([][]*replica, e.Cluster.Size()+1), peerDelays: peerDelays{}}
 }
 
 // find returns the record of a node's newest replica of a group, or nil.
@@ -83,10 +84,11 @@ func (c *checker) Written(group raft.GroupID, id raft.ReplicaID, p *raft.Persist
 }
 
 // Receiving implements rules.ReceiveHook.
-func (c *checker) Receiving(m *cluster.Member, _ env.NodeID, payload []byte) {
+func (c *checker) Receiving(m *cluster.Member, from env.NodeID, payload []byte) {
 	c.input.to = nil
 	msg, ok := envelope.PeekRaft(payload)
 	if !ok {
+		c.peerDelays.note(m.Number, from, payload)
 		return
 	}
 	if r := c.running(m, msg.Group); r != nil && r.cfg.ID == msg.To {
@@ -123,7 +125,7 @@ func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, 
 func (c *checker) AfterTurn(m *cluster.Member) {
 	for _, r := range c.nodes[m.Number] {
 		if r.turned && c.running(m, r.cfg.Group) != nil {
-			r.disk.logLatency = m.LogLatency()
+			r.disk.logLatency = max(m.LogLatency(), c.peerDelays.longest(m.Number))
 			r.disk.nodeLatency = max(m.Process.LaneLatency(env.LaneWAL), m.Process.LaneLatency(env.LaneApply))
 			r.afterTurn()
 		}

@@ -30,7 +30,7 @@ type disk struct {
 	// nodeLatency is how long the simulated disk or engine had kept the node waiting at the replica's
 	// last turn, for the work of any group.
 	nodeLatency time.Duration
-	// logLatency is how long the node had waited for a write of its log at that turn.
+	// logLatency is how long a write of the log took at that turn, on the node or on one of its peers.
 	logLatency time.Duration
 }
 
