@@ -1257,8 +1257,8 @@ type Request struct {
 	Range *RangeRead `protobuf:"bytes,60,opt,name=range,proto3" json:"range,omitempty"`
 	// reservation is the ID of a reservation, which the client chooses at random. A linearizable READ
 	// with a reservation waits for its turn, and the leader then delays the writes of others to its
-	// keys for reservation_hold_ms, but at most for a second. A WRITE or TXN with the same ID is not
-	// delayed, and ends the reservation. A reservation may be lost at any time, and nodes of older
+	// keys for reservation_hold_ms, but at most for a few seconds. A WRITE or TXN with the same ID is
+	// not delayed, and ends the reservation. A reservation may be lost at any time, and nodes of older
 	// versions ignore it, so the write still needs conditions.
 	Reservation uint64 `protobuf:"fixed64,70,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// reservation_since is when the transaction began, in nanoseconds since the Unix epoch. If
