@@ -54,6 +54,14 @@ func (l *Levels) RaiseForMembers(level, cluster uint64) {
 	}
 }
 
+// RaiseInTerm is Raise for a leader whose decision only holds in its current term. If this replica
+// is elected again, it discards the request.
+func (l *Levels) RaiseInTerm(level, cluster uint64) {
+	if level > l.wanted.level {
+		l.wanted = levelRequest{level: level, cluster: cluster, supporters: []confchange.Member{}, checkedIn: l.raft.Term()}
+	}
+}
+
 // Required returns the feature level that every member, including a new one, must support: the
 // applied level, or a higher one that was requested. A leader knows it only once it has applied an
 // entry of its term, and therefore everything that earlier leaders proposed.
