@@ -128,7 +128,8 @@ func (l *initialLevel) decide(now env.Instant, r *replica.Replica) env.Instant {
 }
 
 func (l *initialLevel) raise(r *replica.Replica, level uint64) env.Instant {
-	l.replicas.Use(r).Levels().RaiseForMembers(level, max(l.cfg.Seed, 1))
+	// If the entry is lost, another leader may begin at a lower level with the late member.
+	l.replicas.Use(r).Levels().RaiseInTerm(level, max(l.cfg.Seed, 1))
 	return env.Never
 }
 
