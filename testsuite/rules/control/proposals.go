@@ -3,6 +3,7 @@ package control
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -54,10 +55,21 @@ func (p *proposals) afterTurn() {
 	p.pending = p.pending[:0]
 }
 
-// checkLevel requires that the programs of all members support a feature level (NODE-17).
+// checkLevel requires that the programs of all members support a feature level (NODE-17). A new
+// unsharded cluster may begin without the members that do not respond.
 func (p *proposals) checkLevel(leader *replica.Replica, level uint64) {
 	p.checked("feature levels")
+	unwritten, _ := leader.Unwritten()
+	current, _ := leader.Level()
+	isNew := !p.env.Cluster.Plan().Sharded() && unwritten && current == feature.LevelFirst
+	silent := map[uint64]bool{}
+	for _, peer := range leader.Raft().Status().Peers {
+		silent[uint64(peer.ID)] = peer.SinceHeard >= p.env.Cluster.Plan().Settings.ElectionTimeout
+	}
 	for _, member := range leader.Raft().Configuration().Members {
+		if isNew && silent[member.ID] {
+			continue
+		}
 		m := p.env.Cluster.Alive(int(member.Node()))
 		if m == nil {
 			continue
