@@ -45,3 +45,24 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 		require.EqualValues(t, feature.MaxLevel, level)
 	}
 }
+
+// Goal: a request that only holds in one term is not repeated by a leader that is elected again.
+func TestALostRaiseForOneTermIsNotRepeated(t *testing.T) {
+	g, first := settled(t, 3, nil)
+	g.isolated[1] = true
+	first.r.Levels().RaiseInTerm(feature.MaxLevel, 7)
+	first.finishTurn()
+
+	g.elect(2)
+	g.isolated[1] = false
+	g.heartbeat(2)
+	g.heartbeat(2)
+	g.elect(1)
+	level, _ := first.r.Levels().Required()
+	require.EqualValues(t, feature.LevelFirst, level)
+
+	first.r.Levels().RaiseInTerm(feature.MaxLevel, 7)
+	first.finishTurn()
+	level, _ = first.r.Level()
+	require.EqualValues(t, feature.MaxLevel, level)
+}
