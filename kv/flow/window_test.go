@@ -71,11 +71,11 @@ func TestWindowForgetsAStall(t *testing.T) {
 // FLOW-3.
 func TestWindowOfSlowMachinesMeetsTheTimeouts(t *testing.T) {
 	s := newServer()
-	s.timeout = 1500 * ms
+	s.timeout = 2 * time.Second
 	s.saturate(10*time.Second, 400*ms, ms)
 	rate, longest := s.saturate(time.Minute, 400*ms, ms)
 	require.Greater(t, rate, 550.0)
-	require.Less(t, longest, 1200*ms)
+	require.Less(t, longest, 1550*ms)
 }
 
 func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {

@@ -99,9 +99,10 @@ func TestOvertakenRequestsLeaveTheWindow(t *testing.T) {
 
 // CORE-43: the node must not start a request that has used up its time in the connection.
 func TestTimeoutExcludesTheWaitInTheConnection(t *testing.T) {
-	_, _, inFlight := withFullWindow(t)
+	s, _, inFlight := withFullWindow(t)
 	require.EqualValues(t, 3000, inFlight[0].Request.TimeoutMs)
-	require.Less(t, inFlight[len(inFlight)-1].Request.TimeoutMs, uint32(2800))
+	s.wait(100 * time.Millisecond)
+	require.Less(t, s.next().Request.TimeoutMs, uint32(2750))
 }
 
 func TestWaitingRequestsLeaveABrokenConnection(t *testing.T) {

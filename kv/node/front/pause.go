@@ -4,34 +4,39 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/flow"
 )
 
-// While a follower cannot catch up, the node starts no writes for pauseFor of each pauseEvery
-// (NODE-42). All partitions pause together, because they share the links. A much shorter pause
-// would end before the writes in flight have.
-const (
-	pauseFor   = 500 * time.Millisecond
-	pauseEvery = 3 * pauseFor
-)
-
-// PauseForFollower begins a pause of writes, unless the last one was too recent.
-func (f *Front) PauseForFollower(now env.Instant) {
-	if now.Sub(f.pausedAt) >= pauseEvery {
-		f.pausedAt = now
-		f.writeLoad.paused = true
-	}
+// followerPauses carries out the pauses of writes that flow.CatchUp asks for (NODE-42).
+type followerPauses struct {
+	flow.CatchUp
+	// The current cycle ends at cycleEnd, after a pause of this length.
+	cycleEnd env.Instant
+	length   time.Duration
 }
 
-// pauseEnd returns when the current pause ends, or env.Never.
-func (f *Front) pauseEnd() env.Instant {
-	if !f.writeLoad.paused {
+// pauseForFollowers begins and ends the pauses, and returns when it must be called again.
+func (f *Front) pauseForFollowers(now env.Instant) env.Instant {
+	p := &f.pauses
+	if now >= p.cycleEnd {
+		var laggards []flow.Laggard
+		for r := range f.Replicas.All() {
+			laggards = r.Membership().AppendLaggards(laggards)
+		}
+		p.length = p.NextPause(laggards, f.writes.waiting+f.txns.waiting+f.large.waitingBytes > 0)
+		p.cycleEnd = now.Add(flow.CatchUpCycle)
+		if f.writeLoad.paused {
+			f.writeLoad.paused = false
+			f.writes.finishedSome = true
+			f.txns.finishedSome = true
+		}
+	}
+	switch begin := p.cycleEnd.Add(-p.length); {
+	case p.length == 0:
 		return env.Never
+	case now < begin:
+		return begin
 	}
-	return f.pausedAt.Add(pauseFor)
-}
-
-func (f *Front) resume() {
-	f.writeLoad.paused = false
-	f.writes.finishedSome = true
-	f.txns.finishedSome = true
+	f.writeLoad.paused = true
+	return p.cycleEnd
 }

@@ -9,6 +9,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/replica
-    func: Membership.HoldsUpFollower
-    old: 'ms.catchUp.stuck &&'
-    new: 'false &&'
+    func: Membership.AppendLaggards
+    old: '!ms.runningLeader() ||'
+    new: 'true ||'

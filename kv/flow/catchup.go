@@ -1,0 +1,107 @@
+package flow
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+)
+
+// Writes pause at the end of each CatchUpCycle. A pause much shorter than shortestYield would end
+// before the writes in flight have.
+const (
+	CatchUpCycle  = 1500 * time.Millisecond
+	shortestYield = CatchUpCycle / 3
+	longestYield  = CatchUpCycle * 4 / 5
+)
+
+// Laggard is a follower that lacks committed entries of a group that this node leads.
+type Laggard struct {
+	Node          env.NodeID
+	Group, Term   uint64
+	Match, Commit uint64
+	// Awaited is set if a promotion or a transfer of the leadership waits for it.
+	Awaited bool
+}
+
+// CatchUp pauses the writes of a node while they keep a follower from catching up (FLOW-6). The
+// zero value is ready for use.
+type CatchUp struct {
+	before []Laggard
+	// pause is that of the current cycle. It is for the node helped, and may grow to maxPause.
+	pause, maxPause time.Duration
+	helped          env.NodeID
+}
+
+// progress sums up one cycle of a node's replicas, which share their link, in entries.
+type progress struct {
+	written, received, lag uint64
+	awaited                bool
+}
+
+// NextPause ends a cycle, and returns the pause for the next one. overloaded says whether writes
+// wait for their turn.
+func (c *CatchUp) NextPause(laggards []Laggard, overloaded bool) time.Duration {
+	if c.pause > 0 {
+		c.adjust(c.progressOf(c.helped, laggards))
+	} else {
+		c.begin(laggards, overloaded)
+	}
+	c.before = laggards
+	return c.pause
+}
+
+// begin looks for a follower that needs pauses.
+func (c *CatchUp) begin(laggards []Laggard, overloaded bool) {
+	judged := map[env.NodeID]bool{}
+	for _, l := range laggards {
+		if judged[l.Node] {
+			continue
+		}
+		judged[l.Node] = true
+		p := c.progressOf(l.Node, laggards)
+		needed := p.awaited || p.lag > p.received*2/3
+		gainsQuickly := 3*p.received > 4*p.written
+		// Long pauses would be too high a price for one slow follower, unless callers wait anyway.
+		keepsPace := 4*p.received >= 3*p.written || overloaded && 3*p.received >= p.written
+		if needed && !gainsQuickly && keepsPace && p.received > 0 {
+			*c = CatchUp{pause: shortestYield, maxPause: shortestYield, helped: l.Node}
+			if overloaded {
+				c.maxPause = longestYield
+			}
+			return
+		}
+	}
+}
+
+// adjust aims at writes of three quarters of what the follower receives. It ends the pauses when
+// the follower has caught up, or if they do not help.
+func (c *CatchUp) adjust(p progress) {
+	hopeless := c.pause == c.maxPause && p.received <= p.written
+	if p.received == 0 || hopeless {
+		c.pause = 0
+		return
+	}
+	running := float64(CatchUpCycle-c.pause) * 3 / 4 * float64(p.received) / float64(max(p.written, 1))
+	pause := CatchUpCycle - time.Duration(min(running, float64(CatchUpCycle)))
+	c.pause = min(max(pause, shortestYield), c.maxPause)
+}
+
+// progressOf considers the replicas of a node that were behind at both ends of the cycle.
+func (c *CatchUp) progressOf(node env.NodeID, laggards []Laggard) (p progress) {
+	for _, l := range laggards {
+		if l.Node != node {
+			continue
+		}
+		i := slices.IndexFunc(c.before, func(b Laggard) bool {
+			return b.Node == node && b.Group == l.Group && b.Term == l.Term && b.Match <= l.Match
+		})
+		if i >= 0 {
+			p.written += l.Commit - c.before[i].Commit
+			p.received += l.Match - c.before[i].Match
+			p.lag += l.Commit - l.Match
+			p.awaited = p.awaited || l.Awaited
+		}
+	}
+	return p
+}
