@@ -8,7 +8,7 @@ import (
 )
 
 // catchUpGoodput is the percentage of the capacity that saturating clients keep while a node
-// catches up. The other nodes may have inherited its leaderships, and pause for a third of the time.
+// catches up. The other nodes may have inherited its leaderships, and they pause.
 const catchUpGoodput = 30
 
 // watchCatchUp follows the victim from its return until it has caught up. It also offers the
