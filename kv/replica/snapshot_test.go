@@ -85,6 +85,27 @@ func (g *group) caughtUp(l *testNode) bool {
 	return true
 }
 
+// Goal: the leader counts the snapshots that a follower needs in a row. Method: isolate the
+// follower after each one, the last time for longer than repeatedWithin.
+func TestRepeatedSnapshotsAreCounted(t *testing.T) {
+	g, l, h := laggingPastCompaction(t)
+	for copies, repeated := range []uint64{0, 1, 2, 0} {
+		g.until(l, "sending", func() bool { return len(l.r.Transfers()) > 0 })
+		require.Equal(t, repeated, l.r.Transfers()[0].Repeated)
+		g.until(l, "caught up", func() bool { return g.caughtUp(l) && len(l.r.Transfers()) == 0 })
+
+		g.isolated[3] = true
+		g.pass(l, 200*time.Millisecond)
+		if copies == 2 {
+			g.pass(l, repeatedWithin)
+		}
+		for l.mark.Index <= h.r.Raft().LastIndex() {
+			g.fill(l, 5)
+		}
+		delete(g.isolated, 3)
+	}
+}
+
 // Goal: REP-12, a follower that needs compacted entries gets one snapshot. Method: write during
 // each step.
 func TestLaggingFollowerGetsASnapshotWhileWritesContinue(t *testing.T) {

@@ -88,6 +88,8 @@ func TestStatusWhileANodeIsAdded(t *testing.T) {
 		show(t, up(1, g)))
 	g.Snapshots = []*kvpb.SnapshotProgress{{Peer: 4, Sending: true, Index: 190_000, Bytes: 12_345_678}, {Peer: 1, Index: 7}}
 	require.Contains(t, show(t, up(1, g)), "receiving the snapshot of entry 190000: 12,345,678 bytes so far\n")
+	g.Snapshots[0].Repeated = 2
+	require.Contains(t, show(t, up(1, g)), "bytes so far (copy 3 in a row: ")
 	g.Snapshots, progress.NeedsSnapshot = nil, false
 	progress.Match, progress.CaughtUp = 199_999, true
 	require.Contains(t, show(t, up(1, g)), "  up     1       0         has caught up\n")
