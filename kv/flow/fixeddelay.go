@@ -14,9 +14,10 @@ const emptyJobShare = 8
 // from a batch that was large. The zero value is ready for use.
 type FixedDelay struct {
 	value time.Duration
-	// last is the duration of the last job, and measuredAt is when the last empty one began.
-	last       time.Duration
-	measuredAt env.Instant
+	// unexplained is set if the last job took much longer. measuredAt is when the last empty one
+	// began.
+	unexplained bool
+	measuredAt  env.Instant
 }
 
 // Value returns the delay.
@@ -24,18 +25,16 @@ func (d *FixedDelay) Value() time.Duration { return d.value }
 
 // Observe records a job that has just ended.
 func (d *FixedDelay) Observe(took time.Duration, empty bool) {
-	d.last = took
-	d.value = min(d.value, took)
-	if empty {
+	if empty || took < d.value {
 		d.value = took
 	}
+	d.unexplained = took > 2*d.value+queueDelay/10
 }
 
 // StartsEmptyJob reports whether the caller should now start an empty job, because the delay does
 // not explain the duration of the last one. That is rare unless the machine is slow or overloaded.
 func (d *FixedDelay) StartsEmptyJob(now env.Instant) bool {
-	explained := d.last <= 2*d.value+queueDelay/10
-	if explained || now.Sub(d.measuredAt) < max(time.Second, emptyJobShare*d.value) {
+	if !d.unexplained || now.Sub(d.measuredAt) < max(time.Second, emptyJobShare*d.value) {
 		return false
 	}
 	d.measuredAt = now

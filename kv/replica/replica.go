@@ -213,7 +213,7 @@ func (r *Replica) Deadline() env.Instant {
 func (r *Replica) Tick(now env.Instant) {
 	r.advance(now)
 	if !r.stopped {
-		r.raft.SetWriteLatency(r.writeLatency(now))
+		r.raft.SetWriteLatency(r.health.QuorumWriteLatency(now, r.voterNodes))
 		r.raft.Tick(time.Duration(now))
 	}
 }
@@ -296,13 +296,7 @@ func (r *Replica) Turn(now env.Instant) {
 	r.watches.Turn(now)
 	r.compactor.startFlush()
 	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead())
-	r.raft.SetWriteLatency(r.writeLatency(now))
-}
-
-// writeLatency returns how long a write of the log takes, here or on a majority of the voters.
-// Elections and transfers of the leadership wait for their disks too.
-func (r *Replica) writeLatency(now env.Instant) time.Duration {
-	return max(r.health.WriteLatency(now), r.health.QuorumSyncTime(r.voterNodes))
+	r.raft.SetWriteLatency(r.health.QuorumWriteLatency(now, r.voterNodes))
 }
 
 // Stop ends the replica. Pending requests end with their true outcome, and later requests are

@@ -66,6 +66,9 @@ func (l *initialLevel) awaitsID() bool {
 
 // turn does the work that is due, and returns when it must be called again.
 func (l *initialLevel) turn(now env.Instant) env.Instant {
+	if l.cfg.sharded() {
+		return env.Never
+	}
 	r := l.replicas.Replica(TheGroup)
 	if r == nil || !l.pending() {
 		l.upToDateSince = env.Never

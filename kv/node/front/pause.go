@@ -13,10 +13,13 @@ type followerPauses struct {
 	// The current cycle ends at cycleEnd, after a pause of this length.
 	cycleEnd env.Instant
 	length   time.Duration
+	// changeAt is when the cycle ends or its pause begins. due is env.Never in a cycle without a
+	// pause, which is not worth a timer, and otherwise the same.
+	changeAt, due env.Instant
 }
 
-// pauseForFollowers begins and ends the pauses, and returns when it must be called again.
-func (f *Front) pauseForFollowers(now env.Instant) env.Instant {
+// pauseForFollowers begins and ends the pauses.
+func (f *Front) pauseForFollowers(now env.Instant) {
 	p := &f.pauses
 	if now >= p.cycleEnd {
 		var laggards []flow.Laggard
@@ -31,12 +34,13 @@ func (f *Front) pauseForFollowers(now env.Instant) env.Instant {
 			f.txns.finishedSome = true
 		}
 	}
-	switch begin := p.cycleEnd.Add(-p.length); {
-	case p.length == 0:
-		return env.Never
-	case now < begin:
-		return begin
+	p.changeAt = p.cycleEnd.Add(-p.length)
+	if now >= p.changeAt {
+		f.writeLoad.paused = true
+		p.changeAt = p.cycleEnd
 	}
-	f.writeLoad.paused = true
-	return p.cycleEnd
+	p.due = p.changeAt
+	if p.length == 0 {
+		p.due = env.Never
+	}
 }

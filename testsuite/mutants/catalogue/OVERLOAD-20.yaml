@@ -8,5 +8,5 @@ seeds: 600
 edits:
   - package: kv/flow
     func: FixedDelay.Observe
-    old: 'if empty {'
-    new: 'if empty || true {'
+    old: 'empty ||'
+    new: 'empty || true ||'

@@ -8,5 +8,5 @@ seeds: 900
 edits:
   - package: kv/health
     func: Monitor.QuorumSyncTime
-    old: 'm.now < m.heardUntil'
-    new: 'false'
+    old: 'm.now >= m.heardUntil'
+    new: 'true'

@@ -5,10 +5,8 @@ source: "Holdfast e9417378; RAFT-22"
 oracles: [liveness/load]
 load: true
 seeds: 600
-specification:
-  class: not-safety
 edits:
-  - package: kv/replica
-    func: Replica.writeLatency
-    old: 'r.health.QuorumSyncTime(r.voterNodes)'
+  - package: kv/health
+    func: Monitor.QuorumWriteLatency
+    old: 'm.QuorumSyncTime(voters)'
     new: '0'
