@@ -102,7 +102,10 @@ func TestScansSkipDeadEntries(t *testing.T) {
 			}
 			keys, steps := q.read(back, 10)
 			require.Equal(t, want, keys, name)
-			require.Greater(t, steps, 2*dead, "%s: the entries are still there", name)
+			// A compaction in the background may come first, and hide the entries from new snapshots.
+			if q.db.Metrics().Compact.Count == 0 {
+				require.Greater(t, steps, 2*dead, "%s: the entries are still there", name)
+			}
 			if back { // Pebble looks ahead over deleted ranges, which moves their cost to the key before
 				q.read(back, 10)
 			}
