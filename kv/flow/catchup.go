@@ -28,7 +28,8 @@ type Laggard struct {
 // zero value is ready for use.
 type CatchUp struct {
 	before []Laggard
-	// pause is that of the current cycle. It is for the node helped, and may grow to maxPause.
+	// pause is the length of the current cycle's pause, which may grow to maxPause. It lets the node
+	// helped catch up.
 	pause, maxPause time.Duration
 	helped          env.NodeID
 }

@@ -207,9 +207,10 @@ func (h *testNode) SendChunk(c *transfer.Chunk) {
 	h.g.chunks = append(h.g.chunks, copied)
 }
 
-// SendAck implements Node.
+// Health implements Node.
 func (h *testNode) Health() *health.Monitor { return health.New(time.Hour) }
 
+// SendAck implements Node.
 func (h *testNode) SendAck(a *transfer.Ack) {
 	if h.g.isolated[h.id] || h.g.isolated[a.To] {
 		return

@@ -106,6 +106,19 @@ func TestRepeatedSnapshotsAreCounted(t *testing.T) {
 	}
 }
 
+// Goal: REP-11, the log that is kept for followers grows by the size of a snapshot, unless the disk
+// is tight. Method: copy the state to a follower, and then fill the disk.
+func TestKeptLogGrowsWithSnapshotsWhileTheDiskHasRoom(t *testing.T) {
+	g, l, _ := laggingPastCompaction(t)
+	least := l.r.Compactor().maxPinned()
+	g.until(l, "caught up", func() bool { return g.caughtUp(l) && len(l.r.Transfers()) == 0 })
+	require.Greater(t, l.r.Compactor().maxPinned(), least)
+
+	const free, reserve = 1 << 20, 1 << 30
+	l.r.health.Space.Measured(g.now, 1, free, reserve)
+	require.Equal(t, least, l.r.Compactor().maxPinned())
+}
+
 // Goal: REP-12, a follower that needs compacted entries gets one snapshot. Method: write during
 // each step.
 func TestLaggingFollowerGetsASnapshotWhileWritesContinue(t *testing.T) {

@@ -13,9 +13,16 @@ type followerPauses struct {
 	// The current cycle ends at cycleEnd, after a pause of this length.
 	cycleEnd env.Instant
 	length   time.Duration
-	// changeAt is when the cycle ends or its pause begins. due is env.Never in a cycle without a
-	// pause, which is not worth a timer, and otherwise the same.
-	changeAt, due env.Instant
+	// changeAt is when the cycle ends or its pause begins.
+	changeAt env.Instant
+}
+
+// deadline returns changeAt, except in a cycle without a pause, which is not worth a timer.
+func (p *followerPauses) deadline() env.Instant {
+	if p.length == 0 {
+		return env.Never
+	}
+	return p.changeAt
 }
 
 // pauseForFollowers begins and ends the pauses.
@@ -38,9 +45,5 @@ func (f *Front) pauseForFollowers(now env.Instant) {
 	if now >= p.changeAt {
 		f.writeLoad.paused = true
 		p.changeAt = p.cycleEnd
-	}
-	p.due = p.changeAt
-	if p.length == 0 {
-		p.due = env.Never
 	}
 }
