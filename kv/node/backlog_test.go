@@ -66,7 +66,7 @@ func TestWritesInTheBacklogGetTruthfulResponses(t *testing.T) {
 func TestExpiredWritesAreShedAndReported(t *testing.T) {
 	r := newRig(t, 1).lead()
 	write := func(timeoutMs uint32) *call {
-		req := putting(fmt.Sprint(timeoutMs), strings.Repeat("v", flow.MinWindow))
+		req := putting(fmt.Sprint(timeoutMs), strings.Repeat("v", flow.InitialWindow))
 		req.TimeoutMs = timeoutMs
 		return r.call(req)
 	}
