@@ -75,7 +75,7 @@ func TestWindowOfSlowMachinesMeetsTheTimeouts(t *testing.T) {
 	s.saturate(10*time.Second, 400*ms, ms)
 	rate, longest := s.saturate(time.Minute, 400*ms, ms)
 	require.Greater(t, rate, 550.0)
-	require.Less(t, longest, 1550*ms)
+	require.Less(t, longest, 1400*ms)
 }
 
 func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
