@@ -66,6 +66,32 @@ func TestLinkWindowFollowsTheConnection(t *testing.T) {
 	}
 }
 
+// CORE-43: the time for which a connection was idle cannot be used later.
+func TestLateResponsesDoNotReleaseABurst(t *testing.T) {
+	s := withSession(t, 1, func(cfg *Config) { cfg.AttemptTimeout, cfg.MaxAttemptTimeout = time.Minute, time.Minute })
+	s.c.resetLink(0)
+	put := func() {
+		s.submit(Op{Kind: Put, Key: []byte("k"), Value: make([]byte, writeSize), Deadline: s.now.Add(time.Minute)})
+	}
+	const early, interval = 20, 100 * time.Millisecond
+	var held []Send
+	for range early {
+		put()
+		held = append(held, s.next())
+		s.wait(interval)
+	}
+	s.wait(5 * time.Second)
+	for range 100 {
+		put()
+	}
+	for i, request := range held {
+		const transit = 50 * time.Millisecond
+		latency := 5*time.Second + time.Duration(early-i)*interval
+		s.answer(request, &kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{}}, HeldMs: uint64((latency - transit).Milliseconds())})
+	}
+	require.Less(t, s.c.linkOf(0).timeFor(len(s.sent)*writeSize), 2*maxQueueing)
+}
+
 // withFullWindow returns a client that has writes waiting for its window, and those in flight.
 func withFullWindow(t *testing.T) (s *script, ids []OpID, inFlight []Send) {
 	s = withSession(t, 2, nil)
