@@ -99,12 +99,15 @@ func unlessTooOld(err error) error {
 
 // needsUpgrade reports whether a request was rejected because the cluster's feature level is too
 // low.
-func needsUpgrade(err error) bool {
+func needsUpgrade(err error) bool { return rejectedFor(err, kvpb.Reason_FEATURE_LEVEL_TOO_LOW) }
+
+// rejectedFor reports whether an error of gRPC or of the Go client has the given reason.
+func rejectedFor(err error, reason kvpb.Reason) bool {
 	for _, detail := range status.Convert(err).Details() {
-		if resp, ok := detail.(*kvpb.Response); ok && resp.Reason == kvpb.Reason_FEATURE_LEVEL_TOO_LOW {
+		if resp, ok := detail.(*kvpb.Response); ok && resp.Reason == reason {
 			return true
 		}
 	}
 	e, ok := errors.AsType[*core.Error](err)
-	return ok && e.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW
+	return ok && e.Rejection == reason
 }

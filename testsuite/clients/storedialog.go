@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -131,7 +132,9 @@ func (d *storeDialog) execute(in *storepb.TxnRequest) error {
 	} else {
 		out, got = callAnyNode(d.actor, d.random, storepb.StoreClient.Txn, in)
 	}
-	if status.Code(got.err) == codes.FailedPrecondition && !needsUpgrade(got.err) {
+	// A node that has started on a full disk rejects growth until its next probe.
+	diskWasFull := d.run.plan.Has(plan.FullDisk) && rejectedFor(got.err, kvpb.Reason_NO_SPACE)
+	if status.Code(got.err) == codes.FailedPrecondition && !needsUpgrade(got.err) && !diskWasFull {
 		// It is not specified whether a false condition or an impossible increment is reported.
 		if unconditional, _ := d.model.txn(&storepb.TxnRequest{Operations: in.Operations}); unconditional != nil {
 			d.compare(in, status.Convert(got.err).Proto(), want)
