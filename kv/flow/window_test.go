@@ -99,3 +99,10 @@ func TestLullDoesNotInflateTheWindowOfExpensiveRequests(t *testing.T) {
 	w.Observe(env.Instant(150*ms), w.Sample(0, cost, cost, true), 0, env.Instant(time.Second))
 	require.LessOrEqual(t, w.Limit(), 5*cost)
 }
+
+// FLOW-1: a light load on a slow disk must not shrink the window to just that load.
+func TestSlowDiskKeepsRoomInTheWindow(t *testing.T) {
+	var w Window
+	w.Observe(env.Instant(1400*ms), w.Sample(0, cost, 5*cost, true), 500*ms, env.Instant(2*time.Second))
+	require.Equal(t, InitialWindow, w.Limit())
+}
