@@ -326,3 +326,39 @@ func testStoreLocksExcludeEachOther(t *testing.T) {
 	workers.Wait()
 	require.Len(t, via[1].get("log").Value, len(via)*perNode*rounds)
 }
+
+// PLAIN-4: a call that has taken a place over, and then runs out of time, has an unknown outcome,
+// because no earlier call can give the place up any more.
+func TestInterruptedTakeoverOfAPlaceIsUnknown(t *testing.T) {
+	inVirtualTime(t, testInterruptedTakeoverOfAPlaceIsUnknown)
+}
+
+func testInterruptedTakeoverOfAPlaceIsUnknown(t *testing.T) {
+	// The client is so near that the node's error arrives before the deadline.
+	near := environmentOf(t).distantDialer(time.Microsecond)
+	c, _ := storeCluster(t, 3, nil)
+	s, ctx, cl := newStoreClient(t, dialNode(t, c.members[1], near)), t.Context(), c.patientClient()
+	lease := s.grant(hourMs)
+	must(s.lock(ctx, "job", lease, 0))
+	claimed := func() uint64 {
+		return must(cl.List(ctx, client.ListSpec{Prefix: []byte(core.LeaseRecordPrefix + lease + "/")})).Pairs[0].Version
+	}
+	unknown := 0
+	for timeout := time.Millisecond; ; timeout += time.Millisecond / 2 {
+		before := claimed()
+		brief, cancel := context.WithTimeout(ctx, timeout)
+		_, err := s.lock(brief, "job", lease, 0)
+		cancel()
+		if err == nil {
+			break
+		}
+		time.Sleep(100 * time.Millisecond) // until its write is applied, if it has begun one
+		switch status.Code(err) {
+		case codes.Unknown:
+			unknown++
+		case codes.Unavailable:
+			require.Equal(t, before, claimed(), "%v", err)
+		}
+	}
+	require.Positive(t, unknown)
+}

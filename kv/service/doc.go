@@ -31,7 +31,8 @@
 //	         in its record from the moment at which it exists, so a renewal covers all of its keys.
 //	PLAIN-4  A lease has one place in a queue, which all of its calls of Lock share. The latest call
 //	         gives the place up if it does not return the lock, and keeps trying for as long as the
-//	         node runs. No call gives up a place for which another call has returned the lock.
+//	         node runs. No call gives up a place for which another call has returned the lock. A
+//	         call that is interrupted after it has taken a place over has an unknown outcome.
 //	PLAIN-5  Every call but a watch has a time limit. A stopping node ends watches and waiting calls
 //	         at once, and a node that is cut off soon ends all calls, except streams that are
 //	         meant to survive that.

@@ -146,6 +146,12 @@ func notApplied(ctx context.Context, err error) error {
 	return interrupted(err, context.Cause(ctx))
 }
 
+// isTransient reports whether a call that was not applied may succeed if it is repeated.
+func isTransient(err, cause error) bool {
+	code := Classify(err, cause).Code
+	return code == Unavailable || code == Overloaded
+}
+
 // describe explains an error without the advice that the Go client gives its users.
 func describe(err, cause error) string {
 	detail, ok := errors.AsType[*core.Error](err)

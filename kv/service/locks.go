@@ -85,9 +85,15 @@ func (s *Service) Lock(ctx context.Context, from Origin, req LockRequest) (key [
 			return nil
 		}
 		err = notApplied(ctx, err)
-		if !leaves {
+		var mayRemain bool
+		if leaves {
+			mayRemain = !s.leave(x.Client, p, x.mayRepeat(ctx))
+		} else {
 			<-s.lockCalls
-		} else if !s.leave(x.Client, p, x.mayRepeat(ctx)) {
+			// An earlier call can no longer give up a place that this one has taken over.
+			mayRemain = p.mayHaveTakenOver() && isTransient(err, context.Cause(ctx))
+		}
+		if mayRemain {
 			return Errorf(Unknown, "the lease may still be in the queue of the lock, so repeat the call or call Unlock: %s",
 				describe(err, context.Cause(ctx)))
 		}

@@ -41,6 +41,10 @@ func newPlace(layout core.Layout, name string, lease uint64) *place {
 	return &place{layout: layout, lease: lease, queue: queue, claim: claim, call: strconv.AppendUint(nil, rand.Uint64(), 36)}
 }
 
+// mayHaveTakenOver reports whether this call may have claimed the place of an earlier one. p is nil
+// if the call has not got so far as to look for a place.
+func (p *place) mayHaveTakenOver() bool { return p != nil && p.adopted && p.key != nil }
+
 // prefix returns the prefix of the lease's keys in the queue.
 func (p *place) prefix() []byte { return []byte(string(p.queue) + FormatLease(p.lease) + ".") }
 
