@@ -41,7 +41,8 @@ func (j *snapshotJob) work(ctx context.Context) {
 
 func (j *snapshotJob) save(ctx context.Context) error {
 	c := j.crowd
-	port := plan.Pick(j.random, c.endpoints...)
+	node := 1 + j.random.IntN(len(c.endpoints))
+	port := c.endpoints[node-1]
 	port.JSON = j.random.IntN(3) == 0
 	least := c.seenBefore(time.Now())
 	file, err := port.SaveSnapshot(ctx)
@@ -54,7 +55,7 @@ func (j *snapshotJob) save(ctx context.Context) error {
 	case err != nil:
 		c.violate("snapshot", "a node has sent a snapshot that cannot be read: %v", err)
 		return err
-	case records[0].Revision < least && c.run.journal.has(fmt.Sprintf(staleWarning, crowdedKeyspace, records[0].Revision)):
+	case records[0].Revision < least && c.run.journal.has(fmt.Sprintf(staleWarning, node, crowdedKeyspace, records[0].Revision)):
 		err = errors.New("the snapshot is stale, as its node has warned")
 	case records[0].Revision < least:
 		c.violate("snapshot", "a snapshot has revision %d, after a client had seen %d", records[0].Revision, least)
@@ -64,7 +65,7 @@ func (j *snapshotJob) save(ctx context.Context) error {
 }
 
 // staleWarning ends the line with which a node admits that a snapshot may be stale (GATE-7).
-const staleWarning = `because no majority has responded" keyspace=%s revision=%d `
+const staleWarning = `because no majority has responded" node=%d keyspace=%s revision=%d `
 
 // saveLast requires that the healed cluster serves a snapshot.
 func (j *snapshotJob) saveLast(ctx context.Context) error {

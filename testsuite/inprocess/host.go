@@ -114,11 +114,14 @@ type brake struct {
 type brakes struct {
 	mu   sync.Mutex
 	list []*brake
+	// used is set once a brake has been applied.
+	used atomic.Bool
 }
 
 // apply adds a brake.
 func (b *brakes) apply(on env.Lane, delay time.Duration) *brake {
 	added := &brake{on: on, delay: delay, released: make(chan struct{})}
+	b.used.Store(true)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.list = append(slices.Clip(b.list), added)

@@ -98,7 +98,8 @@ func (m *monitoring) finish(ctx context.Context) error {
 	return nil
 }
 
-// probe returns nil if the node is alive and ready. A ready node must stay ready until it stops.
+// probe returns nil if the node is alive and ready. A ready node must stay ready until it stops,
+// unless a fault stalls it.
 func (m *monitoring) probe(ctx context.Context, n *Node) error {
 	for _, path := range []string{"/readyz", "/livez"} {
 		p, status, body, err := m.http.get(ctx, n, path)
@@ -110,6 +111,8 @@ func (m *monitoring) probe(ctx context.Context, n *Node) error {
 			continue
 		case status != http.StatusServiceUnavailable || strings.TrimSpace(body) == "":
 			m.violate(n, "probe", "responded to %s with %d %q", path, status, body)
+		case strings.Contains(body, "the node is stalled") && n.brakes.used.Load():
+			// finish requires that the node becomes ready again.
 		case path == "/readyz" && m.ready[p] && p.stopping.Err() == nil && !p.mayFail():
 			m.violate(n, "ready", "was ready and still runs, but responded with %q", body)
 		}
