@@ -35,7 +35,7 @@ func (s *server) saturate(length, fixed, each time.Duration) (rate float64, long
 		latency := fixed + time.Duration(n)*each
 		s.now = s.now.Add(latency)
 		s.delay.Observe(latency, false)
-		s.Observe(s.now, sample, s.delay.Value(), s.now.Add(s.timeout-latency))
+		s.Observe(s.now, sample, s.delay.Value(), s.now.Add(s.timeout-latency), true)
 		completed += n
 		longest = max(longest, latency)
 	}
@@ -82,27 +82,27 @@ func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
 	var w Window
 	batch := w.Sample(0, cost, 100*cost, true)
 	straggler := w.Sample(env.Instant(99*ms), cost, 101*cost, false)
-	w.Observe(env.Instant(100*ms), batch, 0, env.Never)
-	w.Observe(env.Instant(101*ms), straggler, 0, env.Never)
+	w.Observe(env.Instant(100*ms), batch, 0, env.Never, false)
+	w.Observe(env.Instant(101*ms), straggler, 0, env.Never, false)
 	require.InEpsilon(t, 100*cost, w.Limit(), 0.05)
 }
 
 func TestOneCheapRequestDoesNotInflateTheWindow(t *testing.T) {
 	var w Window
-	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never)
+	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never, false)
 	require.Equal(t, 64*cost, w.Limit())
 }
 
 // FLOW-1: a lull in an overload must not admit more than completes in time.
 func TestLullDoesNotInflateTheWindowOfExpensiveRequests(t *testing.T) {
 	var w Window
-	w.Observe(env.Instant(150*ms), w.Sample(0, cost, cost, true), 0, env.Instant(time.Second))
+	w.Observe(env.Instant(150*ms), w.Sample(0, cost, cost, true), 0, env.Instant(time.Second), false)
 	require.LessOrEqual(t, w.Limit(), 5*cost)
 }
 
 // FLOW-1: a light load on a slow disk must not shrink the window to just that load.
 func TestSlowDiskKeepsRoomInTheWindow(t *testing.T) {
 	var w Window
-	w.Observe(env.Instant(1400*ms), w.Sample(0, cost, 5*cost, true), 500*ms, env.Instant(2*time.Second))
+	w.Observe(env.Instant(1400*ms), w.Sample(0, cost, 5*cost, true), 500*ms, env.Instant(2*time.Second), false)
 	require.Equal(t, InitialWindow, w.Limit())
 }
