@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -83,4 +84,14 @@ func TestPacedWritesEnd(t *testing.T) {
 	require.Equal(t, OK, s.completion().Outcome)
 	s.code(s.next(), kvpb.Code_OK)
 	require.Equal(t, third, s.completion().Op)
+}
+
+func TestCloseStopsTheTimerOfPacedWrites(t *testing.T) {
+	s := withSession(t, 1, nil)
+	s.c.resetLink(0)
+	s.large()
+	s.large()
+	require.NotEqual(t, env.Never, s.c.windows.wakeAt)
+	s.c.Close(s.now)
+	require.Equal(t, env.Never, s.c.Deadline())
 }
