@@ -1,0 +1,12 @@
+id: OVERLOAD-37
+title: a queue sheds nothing while its requests all finish too late, because none expires in it
+origin: own
+source: "package flow, FLOW-2"
+oracles: [liveness/load]
+load: true
+seeds: 3000
+edits:
+  - package: kv/node/front
+    func: backlogQueue.finished
+    old: 'now >= q.deadline'
+    new: 'false'
