@@ -79,7 +79,7 @@ func TestWindowOfSlowMachinesMeetsTheTimeouts(t *testing.T) {
 }
 
 func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
-	var w Window
+	w := Window{limit: 100 * cost}
 	batch := w.Sample(0, cost, 100*cost, true)
 	straggler := w.Sample(env.Instant(99*ms), cost, 101*cost, false)
 	w.Observe(env.Instant(100*ms), batch, 0, env.Never, false)
@@ -89,13 +89,15 @@ func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
 
 func TestOneCheapRequestDoesNotInflateTheWindow(t *testing.T) {
 	var w Window
-	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never, false)
-	require.Equal(t, 64*cost, w.Limit())
+	for range 100 {
+		w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never, false)
+	}
+	require.InEpsilon(t, 64*cost, w.Limit(), 0.01)
 }
 
 // FLOW-1: a lull in an overload must not admit more than completes in time.
 func TestLullDoesNotInflateTheWindowOfExpensiveRequests(t *testing.T) {
-	var w Window
+	w := Window{limit: cost}
 	w.Observe(env.Instant(150*ms), w.Sample(0, cost, cost, true), 0, env.Instant(time.Second), false)
 	require.LessOrEqual(t, w.Limit(), 5*cost)
 }
@@ -105,4 +107,15 @@ func TestSlowDiskKeepsRoomInTheWindow(t *testing.T) {
 	var w Window
 	w.Observe(env.Instant(1400*ms), w.Sample(0, cost, 5*cost, true), 500*ms, env.Instant(2*time.Second), false)
 	require.Equal(t, InitialWindow, w.Limit())
+}
+
+// FLOW-1: neither a request that just misses a batch nor one that just makes it decides the limit.
+func TestOneSampleMovesTheLimitOnlyPartOfTheWay(t *testing.T) {
+	limitAfter := func(latency time.Duration) int {
+		w := Window{limit: 1000 * cost}
+		w.Observe(env.Instant(latency), w.Sample(0, cost, 1000*cost, true), 0, env.Never, true)
+		return w.Limit()
+	}
+	require.InEpsilon(t, 750*cost, limitAfter(2*queueDelay), 0.01)
+	require.InEpsilon(t, 1333*cost, limitAfter(queueDelay/2), 0.01)
 }
