@@ -125,6 +125,7 @@ func (d *storeDialog) execute(in *storepb.TxnRequest) error {
 	want, after := d.model.txn(in)
 	var out *storepb.TxnResponse
 	var got reply
+	sent := time.Now()
 	if len(in.Operations) == 1 && in.Conditions == nil {
 		ctx, cancel := d.context(d.random)
 		defer cancel()
@@ -132,8 +133,7 @@ func (d *storeDialog) execute(in *storepb.TxnRequest) error {
 	} else {
 		out, got = callAnyNode(d.actor, d.random, storepb.StoreClient.Txn, in)
 	}
-	// A node that has started on a full disk rejects growth until its next probe.
-	diskWasFull := d.run.plan.Has(plan.FullDisk) && rejectedFor(got.err, kvpb.Reason_NO_SPACE)
+	diskWasFull := rejectedFor(got.err, kvpb.Reason_NO_SPACE) && d.run.diskMayBeFull(sent)
 	if status.Code(got.err) == codes.FailedPrecondition && !needsUpgrade(got.err) && !diskWasFull {
 		// It is not specified whether a false condition or an impossible increment is reported.
 		if unconditional, _ := d.model.txn(&storepb.TxnRequest{Operations: in.Operations}); unconditional != nil {
@@ -158,6 +158,17 @@ func (d *storeDialog) execute(in *storepb.TxnRequest) error {
 
 // failed handles an error that the model has not predicted. If the call was not applied, the
 // following calls require that the keys are unchanged.
+// diskMayBeFull reports whether a node may have considered its disk full at any time since t.
+func (r *Run) diskMayBeFull(t time.Time) bool {
+	// A node that has started on a full disk measures it again after 10 s, and tells its peers.
+	const noticedWithin = 12 * time.Second
+	return slices.ContainsFunc(r.plan.Faults, func(f plan.Fault) bool {
+		hasBegun := time.Since(r.began) >= r.scaled(f.At)
+		latestEnd := r.began.Add(r.scaled(r.plan.TriggerDeadline(&f) + f.For))
+		return f.Kind == plan.FullDisk && hasBegun && t.Before(latestEnd.Add(noticedWithin))
+	})
+}
+
 func (d *storeDialog) failed(got *reply) error {
 	d.lost = d.lost || got.outcome == history.Unknown
 	if status.Code(got.err) == codes.NotFound {

@@ -114,14 +114,13 @@ type brake struct {
 type brakes struct {
 	mu   sync.Mutex
 	list []*brake
-	// used is set once a brake has been applied.
-	used atomic.Bool
+	// lastRelease is when a brake was last released.
+	lastRelease time.Time
 }
 
 // apply adds a brake.
 func (b *brakes) apply(on env.Lane, delay time.Duration) *brake {
 	added := &brake{on: on, delay: delay, released: make(chan struct{})}
-	b.used.Store(true)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.list = append(slices.Clip(b.list), added)
@@ -132,6 +131,7 @@ func (b *brakes) release(applied *brake) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.list = slices.DeleteFunc(slices.Clone(b.list), func(other *brake) bool { return other == applied })
+	b.lastRelease = time.Now()
 	close(applied.released)
 }
 
@@ -142,6 +142,13 @@ func (b *brakes) all() []*brake {
 }
 
 func (b *brakes) applied() bool { return len(b.all()) > 0 }
+
+// appliedSince reports whether there has been a brake at any time since t.
+func (b *brakes) appliedSince(t time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.list) > 0 || b.lastRelease.After(t)
+}
 
 // pass waits for the brakes on a kind of work, unless the process has ended.
 func (b *brakes) pass(alive context.Context, work env.Lane) {

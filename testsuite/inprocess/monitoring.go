@@ -99,10 +99,14 @@ func (m *monitoring) finish(ctx context.Context) error {
 }
 
 // probe returns nil if the node is alive and ready. A ready node must stay ready until it stops,
-// unless a fault stalls it.
+// except while a fault stalls it.
 func (m *monitoring) probe(ctx context.Context, n *Node) error {
+	// A stall ends with the next quick write, and the probes learn of that at their next poll.
+	const stallOutlastsFault = time.Second
 	for _, path := range []string{"/readyz", "/livez"} {
+		asked := time.Now()
 		p, status, body, err := m.http.get(ctx, n, path)
+		stalledByFault := strings.Contains(body, "the node is stalled") && n.brakes.appliedSince(asked.Add(-stallOutlastsFault))
 		switch {
 		case err != nil:
 			return err
@@ -111,9 +115,7 @@ func (m *monitoring) probe(ctx context.Context, n *Node) error {
 			continue
 		case status != http.StatusServiceUnavailable || strings.TrimSpace(body) == "":
 			m.violate(n, "probe", "responded to %s with %d %q", path, status, body)
-		case strings.Contains(body, "the node is stalled") && n.brakes.used.Load():
-			// finish requires that the node becomes ready again.
-		case path == "/readyz" && m.ready[p] && p.stopping.Err() == nil && !p.mayFail():
+		case path == "/readyz" && m.ready[p] && p.stopping.Err() == nil && !p.mayFail() && !stalledByFault:
 			m.violate(n, "ready", "was ready and still runs, but responded with %q", body)
 		}
 		return fmt.Errorf("%s: %s", path, body)
