@@ -54,6 +54,11 @@ func (s storeClient) lockLater(ctx context.Context, name, lease string) func() (
 	}
 }
 
+// claimVersion returns the version of the record with which a lease has claimed its only lock.
+func claimVersion(t *testing.T, cl *client.Client, lease string) uint64 {
+	return must(cl.List(t.Context(), client.ListSpec{Prefix: []byte(core.LeaseRecordPrefix + lease + "/")})).Pairs[0].Version
+}
+
 // PLAIN-3: a lease covers keys in all partitions, whichever nodes the calls use.
 func checkStoreLease(t *testing.T, a, b storeClient) {
 	ctx, lease := t.Context(), a.grant(hourMs)
@@ -262,12 +267,9 @@ func testRepeatedLockCallsKeepTheirPlace(t *testing.T) {
 	s, ctx, cl := via[1], t.Context(), c.patientClient()
 	holder, lease := s.grant(hourMs), s.grant(hourMs)
 	must(s.lock(ctx, "job", holder, 0))
-	claimed := func() uint64 {
-		return must(cl.List(ctx, client.ListSpec{Prefix: []byte(core.LeaseRecordPrefix + lease + "/")})).Pairs[0].Version
-	}
 	repeat := func() func() (*storepb.LockResponse, error) {
-		before, waiting := claimed(), s.lockLater(ctx, "job", lease)
-		eventually(t, func() bool { return claimed() != before })
+		before, waiting := claimVersion(t, cl, lease), s.lockLater(ctx, "job", lease)
+		eventually(t, func() bool { return claimVersion(t, cl, lease) != before })
 		return waiting
 	}
 	canceled, cancel := context.WithCancel(ctx)
@@ -340,12 +342,9 @@ func testInterruptedTakeoverOfAPlaceIsUnknown(t *testing.T) {
 	s, ctx, cl := newStoreClient(t, dialNode(t, c.members[1], near)), t.Context(), c.patientClient()
 	lease := s.grant(hourMs)
 	must(s.lock(ctx, "job", lease, 0))
-	claimed := func() uint64 {
-		return must(cl.List(ctx, client.ListSpec{Prefix: []byte(core.LeaseRecordPrefix + lease + "/")})).Pairs[0].Version
-	}
 	unknown := 0
 	for timeout := time.Millisecond; ; timeout += time.Millisecond / 2 {
-		before := claimed()
+		before := claimVersion(t, cl, lease)
 		brief, cancel := context.WithTimeout(ctx, timeout)
 		_, err := s.lock(brief, "job", lease, 0)
 		cancel()
@@ -357,7 +356,7 @@ func testInterruptedTakeoverOfAPlaceIsUnknown(t *testing.T) {
 		case codes.Unknown:
 			unknown++
 		case codes.Unavailable:
-			require.Equal(t, before, claimed(), "%v", err)
+			require.Equal(t, before, claimVersion(t, cl, lease), "%v", err)
 		}
 	}
 	require.Positive(t, unknown)
