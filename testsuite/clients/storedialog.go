@@ -156,8 +156,6 @@ func (d *storeDialog) execute(in *storepb.TxnRequest) error {
 	return nil
 }
 
-// failed handles an error that the model has not predicted. If the call was not applied, the
-// following calls require that the keys are unchanged.
 // diskMayBeFull reports whether a node may have considered its disk full at any time since t.
 func (r *Run) diskMayBeFull(t time.Time) bool {
 	// A node that has started on a full disk measures it again after 10 s, and tells its peers.
@@ -169,6 +167,8 @@ func (r *Run) diskMayBeFull(t time.Time) bool {
 	})
 }
 
+// failed handles an error that the model has not predicted. If the call was not applied, the
+// following calls require that the keys are unchanged.
 func (d *storeDialog) failed(got *reply) error {
 	d.lost = d.lost || got.outcome == history.Unknown
 	if status.Code(got.err) == codes.NotFound {
