@@ -5,6 +5,8 @@ source: "package flow, FLOW-2"
 oracles: [liveness/load]
 load: true
 seeds: 3000
+specification:
+  class: not-safety
 edits:
   - package: kv/node/front
     func: backlogQueue.finished
