@@ -9,6 +9,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/node/front
-    func: backlogQueue.finished
+    func: backlog.observe
     old: 'now >= q.deadline'
     new: 'false'
