@@ -94,6 +94,7 @@ func runWorkload(t *testing.T, name string) {
 	c.key = c.leader.keyOf(c.led[0])
 	c.session = c.complete(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION}).Session
 	c.complete(c.put())
+	c.repeat(64, c.get) // until the window for reads has room for a whole batch
 	for _, w := range workloads {
 		if w.name == name {
 			w.run(c)
