@@ -84,20 +84,18 @@ func TestEndOfALongBatchDoesNotInflateTheWindow(t *testing.T) {
 	straggler := w.Sample(env.Instant(99*ms), cost, 101*cost, false)
 	w.Observe(env.Instant(100*ms), batch, 0, env.Never, false)
 	w.Observe(env.Instant(101*ms), straggler, 0, env.Never, false)
-	require.InEpsilon(t, 100*cost, w.Limit(), 0.05)
+	require.InEpsilon(t, 100*cost, w.Limit(), 0.015)
 }
 
 func TestOneCheapRequestDoesNotInflateTheWindow(t *testing.T) {
 	var w Window
-	for range 100 {
-		w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never, false)
-	}
-	require.InEpsilon(t, 64*cost, w.Limit(), 0.01)
+	w.Observe(env.Instant(10*time.Microsecond), w.Sample(0, cost, cost, true), 0, env.Never, false)
+	require.Equal(t, InitialWindow+(64*cost-InitialWindow)/3, w.Limit())
 }
 
 // FLOW-1: a lull in an overload must not admit more than completes in time.
 func TestLullDoesNotInflateTheWindowOfExpensiveRequests(t *testing.T) {
-	w := Window{limit: cost}
+	w := Window{limit: 5 * cost}
 	w.Observe(env.Instant(150*ms), w.Sample(0, cost, cost, true), 0, env.Instant(time.Second), false)
 	require.LessOrEqual(t, w.Limit(), 5*cost)
 }
