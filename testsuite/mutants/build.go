@@ -13,7 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
-const hunterPackage = "./testsuite/mutants/hunter"
+// HunterPackage is the command that carries out a Task in the simulation.
+const HunterPackage = "./testsuite/mutants/hunter"
 
 // Builder builds programs that contain the whole catalogue, with each bug behind a switch. All
 // selections of bugs share one overlay, so the go command compiles it once. It is safe for
@@ -34,7 +35,7 @@ type Builder struct {
 // NewBuilder applies the edits of mutants to copies of the files in the source tree at root. The
 // caller must close the Builder.
 func NewBuilder(root string, all []Mutant) (*Builder, error) {
-	if _, err := os.Stat(filepath.Join(root, hunterPackage)); err != nil {
+	if _, err := os.Stat(filepath.Join(root, HunterPackage)); err != nil {
 		return nil, fmt.Errorf("planting bugs requires the source tree; run this in a clone of the repository, or set --root: %w", err)
 	}
 	o, err := overlay.New(root)
@@ -103,7 +104,7 @@ func (b *Builder) planted(ctx context.Context, pkg string) (string, error) {
 // cleanHunter returns the hunter that is built from the unchanged source.
 func (b *Builder) cleanHunter(ctx context.Context) (string, error) {
 	return b.once("clean hunter", func(program string) error {
-		return overlay.Compiler{Dir: b.root}.BuildCommand(ctx, hunterPackage, program)
+		return overlay.Compiler{Dir: b.root}.BuildCommand(ctx, HunterPackage, program)
 	})
 }
 

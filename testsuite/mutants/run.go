@@ -86,7 +86,7 @@ func Run(ctx context.Context, o *Options) ([]*Score, error) {
 	}
 	defer b.Close()
 	// A compile error is reported once, rather than for each mutant.
-	if _, err := b.planted(ctx, hunterPackage); err != nil {
+	if _, err := b.planted(ctx, HunterPackage); err != nil {
 		return nil, err
 	}
 	o.begin = time.Now()

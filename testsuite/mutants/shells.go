@@ -70,7 +70,7 @@ func (b *Builder) huntLive(ctx context.Context, m *Mutant, t Task) (*Report, err
 	if t.Server, err = b.planted(ctx, serverPackage); err != nil {
 		return nil, err
 	}
-	return runHunter(ctx, program, m, t)
+	return RunHunter(ctx, program, Environ(m), t)
 }
 
 // Add records an in-process or a live run, and reports whether one of its violations ends the task.

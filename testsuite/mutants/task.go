@@ -114,21 +114,22 @@ func (b *Builder) hunt(ctx context.Context, m *Mutant, t Task) (*Report, error) 
 	case Live:
 		return b.huntLive(ctx, m, t)
 	}
-	program, err := b.planted(ctx, hunterPackage)
+	program, err := b.planted(ctx, HunterPackage)
 	if err != nil {
 		return nil, err
 	}
-	return runHunter(ctx, program, m, t)
+	return RunHunter(ctx, program, Environ(m), t)
 }
 
-func runHunter(ctx context.Context, program string, m *Mutant, t Task) (*Report, error) {
+// RunHunter carries out a task in a process of the given program, with the environment env.
+func RunHunter(ctx context.Context, program string, env []string, t Task) (*Report, error) {
 	input, err := json.Marshal(t)
 	if err != nil {
 		return nil, err
 	}
 	var out, complaint bytes.Buffer
 	cmd := exec.CommandContext(ctx, program)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = Environ(m), bytes.NewReader(input), &out, &complaint
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, bytes.NewReader(input), &out, &complaint
 	if err := cmd.Run(); ctx.Err() != nil {
 		return nil, ctx.Err()
 	} else if err != nil {
@@ -153,7 +154,7 @@ func (b *Builder) control(ctx context.Context, m *Mutant, p *plan.Plan) (*Report
 	if err != nil {
 		return nil, err
 	}
-	clean, err := runHunter(ctx, program, nil, replay(p, 1, AllOracles))
+	clean, err := RunHunter(ctx, program, Environ(nil), replay(p, 1, AllOracles))
 	if err != nil {
 		return nil, err
 	}

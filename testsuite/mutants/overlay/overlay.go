@@ -26,15 +26,21 @@ type Overlay struct {
 
 // New returns an overlay without bugs for the source tree at root.
 func New(root string) (*Overlay, error) {
-	// The go command silently ignores a replaced file whose path it spells differently.
-	root, err := filepath.Abs(root)
+	root, err := RealPath(root)
 	if err != nil {
 		return nil, err
 	}
-	if root, err = filepath.EvalSymlinks(root); err != nil {
-		return nil, err
-	}
 	return &Overlay{root: root, packages: make(map[string]*sourcePackage), changed: make(map[*sourceFile][]*variant)}, nil
+}
+
+// RealPath returns the absolute path of a directory without symbolic links. The go command silently
+// ignores a replaced file whose path it spells differently.
+func RealPath(dir string) (string, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(dir)
 }
 
 // Root returns the directory in which the go command must run for the overlay to take effect.

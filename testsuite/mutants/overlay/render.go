@@ -9,20 +9,23 @@ import (
 	"strings"
 )
 
-// splice replaces a range of a file, which may be empty.
-type splice struct {
-	span
-	text string
+// Splice replaces a range of bytes in a file, which may be empty.
+type Splice struct {
+	Start, End int
+	Text       string
 }
 
-// applySplices applies splices that do not overlap. Those at one offset keep their order.
-func applySplices(text string, splices []splice) string {
-	slices.SortStableFunc(splices, func(a, b splice) int { return cmp.Compare(a.start, b.start) })
+// Insertion returns the splice that inserts text at an offset.
+func Insertion(offset int, text string) Splice { return Splice{offset, offset, text} }
+
+// ApplySplices applies splices that do not overlap. Those at one offset keep their order.
+func ApplySplices(text string, splices []Splice) string {
+	slices.SortStableFunc(splices, func(a, b Splice) int { return cmp.Compare(a.Start, b.Start) })
 	var b strings.Builder
 	at := 0
 	for _, s := range splices {
-		b.WriteString(text[at:s.start] + s.text)
-		at = s.end
+		b.WriteString(text[at:s.Start] + s.Text)
+		at = s.End
 	}
 	return b.String() + text[at:]
 }
@@ -31,11 +34,11 @@ func applySplices(text string, splices []splice) string {
 // a line break; the variants follow at the end.
 func render(file *sourceFile, variants []*variant) string {
 	var (
-		splices []splice
+		splices []Splice
 		added   []string
 		tail    strings.Builder
 	)
-	insert := func(offset int, text string) { splices = append(splices, splice{span{offset, offset}, text}) }
+	insert := func(offset int, text string) { splices = append(splices, Insertion(offset, text)) }
 	named := make(map[*function]bool)
 	for _, v := range variants {
 		for _, path := range v.imports {
@@ -52,7 +55,7 @@ func render(file *sourceFile, variants []*variant) string {
 		insert(file.offset(v.of.decl.Body.Lbrace)+1, v.dispatch(sig))
 		tail.WriteString(v.declaration())
 	}
-	return applySplices(file.text, splices) + tail.String()
+	return ApplySplices(file.text, splices) + tail.String()
 }
 
 func (v *variant) name() string { return v.of.decl.Name.Name + "_" + switchName(v.bug) }
@@ -88,7 +91,7 @@ type signature struct {
 	receiver         string
 	types, arguments []string
 	// namings give names to the parameters that are unnamed or blank.
-	namings []splice
+	namings []Splice
 }
 
 func signatureOf(f *function) *signature {
@@ -114,7 +117,7 @@ func (s *signature) names(file *sourceFile, list *ast.FieldList) []string {
 	var names []string
 	makeUp := func(start, end int) {
 		name := fmt.Sprintf("planted%d", len(s.namings))
-		names, s.namings = append(names, name), append(s.namings, splice{span{start, end}, name + " "})
+		names, s.namings = append(names, name), append(s.namings, Splice{start, end, name + " "})
 	}
 	for _, field := range list.List {
 		if len(field.Names) == 0 {

@@ -53,14 +53,15 @@ func loadPackage(dir string) (*sourcePackage, error) {
 		file := &sourceFile{pkg: pkg, path: path, text: string(text), syntax: syntax, lines: files.File(syntax.Pos())}
 		for _, decl := range syntax.Decls {
 			if decl, ok := decl.(*ast.FuncDecl); ok && decl.Body != nil {
-				pkg.funcs = append(pkg.funcs, &function{name: qualifiedName(decl), file: file, decl: decl})
+				pkg.funcs = append(pkg.funcs, &function{name: QualifiedName(decl), file: file, decl: decl})
 			}
 		}
 	}
 	return pkg, nil
 }
 
-func qualifiedName(decl *ast.FuncDecl) string {
+// QualifiedName returns the name of a function, or Type.Method.
+func QualifiedName(decl *ast.FuncDecl) string {
 	if decl.Recv == nil {
 		return decl.Name.Name
 	}

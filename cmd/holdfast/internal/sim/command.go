@@ -24,7 +24,7 @@ func Command(streams *style.Streams) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(runCommand(streams), huntCommand(streams), mergeCommand(streams), replayCommand(streams), shrinkCommand(streams),
-		serveCommand(streams), benchCommand(streams), mutantsCommand(streams))
+		serveCommand(streams), benchCommand(streams), mutantsCommand(streams), mutateCommand(streams))
 	return c
 }
 

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package switches
+
+// limitResources does nothing. Other kernels do not enforce the limits that Linux does.
+func limitResources(uint64) {}
