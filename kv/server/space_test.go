@@ -222,6 +222,8 @@ func (d *smallDisks) coordinate() (stop func()) {
 			assert.NoError(d, d.small.Call(ctx, etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: 5}, &lease))
 			assert.NoError(d, d.small.Call(ctx, etcdtest.Put, &etcdpb.PutRequest{Key: []byte("leader"), Lease: lease.ID}, &etcdpb.PutResponse{}))
 			if lock, err := d.native.TryLock(ctx, "lock", client.LockOptions{}); assert.NoError(d, err) {
+				_, err := d.native.TryLock(ctx, "lock", client.LockOptions{})
+				assert.ErrorIs(d, err, client.ErrLocked)
 				assert.NoError(d, lock.Unlock(ctx))
 			}
 			select {

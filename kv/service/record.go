@@ -230,6 +230,7 @@ func (x *Execution) probePart(ctx context.Context, id uint64, key []byte) error 
 	res, err := x.Client.Batch(ctx, []core.Item{
 		{Kind: core.Put, Key: probe, Value: []byte("text"), Lease: id},
 		{Kind: core.Increment, Key: probe, Delta: 1},
+		{Kind: core.Delete, Key: probe}, // Without this, a node with a full disk rejects the put.
 	})
 	if err == nil && !res.Items[1].Found {
 		return errLeaseRemains

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"time"
@@ -32,9 +33,9 @@ const (
 type rations map[string]env.Instant
 
 // take returns SmallGrowth if the ration suffices for a write, and otherwise BulkGrowth.
-func (r rations) take(now env.Instant, name string, bytes int) health.Growth {
+func (r rations) take(now env.Instant, name string, size int) health.Growth {
 	maps.DeleteFunc(r, func(_ string, spent env.Instant) bool { return spent <= now })
-	spent := max(r[name], now).Add(time.Duration(bytes+recordOverhead) * time.Second / rationPerSecond)
+	spent := max(r[name], now).Add(time.Duration(size+recordOverhead) * time.Second / rationPerSecond)
 	if spent.Sub(now) > rationBurst {
 		return health.BulkGrowth
 	}
@@ -197,6 +198,8 @@ func growthOf(ops []kvop.Op) (growth health.Growth, rationed int) {
 			return health.BulkGrowth, 0
 		case kvop.IsLeaseRecord(op.Key):
 			// Renewals and revocations write these, and the number of leases is bounded.
+		case endsByDeleting(ops, op.Key):
+			// This is how a waiter for a lock finds out whether the holder's lease exists.
 		case kvop.IsLockKey(op.Key):
 			growth = health.SmallGrowth
 		case op.Kind == kvop.LeasedPut && op.Cond != kvop.CondNone:
@@ -208,4 +211,11 @@ func growthOf(ops []kvop.Op) (growth health.Growth, rationed int) {
 		}
 	}
 	return growth, rationed
+}
+
+// endsByDeleting reports whether the last operation deletes a key, so that nothing remains of a
+// value that an earlier one has written.
+func endsByDeleting(ops []kvop.Op, key []byte) bool {
+	last := &ops[len(ops)-1]
+	return last.Kind == kvop.Delete && bytes.Equal(last.Key, key)
 }
