@@ -16,7 +16,10 @@ import (
 
 // startUsage starts measuring the node's keys and disk on demand, until ctx ends.
 func (s *Server) startUsage(ctx context.Context) {
-	s.usage = usage.New(usage.Sources{CountKeys: s.countKeys, ReadKeyspaces: s.readKeyspaces, MeasureDisk: s.measureDisk})
+	s.usage = usage.New(usage.Sources{
+		CountKeys: s.countKeys, ReadKeyspaces: s.readKeyspaces, DiskSpace: s.reportDiskSpace,
+		DirSize: func() (uint64, error) { return usage.DirSize(s.cfg.FS, s.cfg.Dir) },
+	})
 	s.running.Go(func() { s.usage.Run(ctx) })
 }
 
@@ -38,16 +41,12 @@ func (s *Server) readKeyspaces(partition uint64) (machine.StoredKeyspaces, error
 	return stored, errors.Join(err, snapshot.Close())
 }
 
-func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
-	used, err := usage.DirSize(s.cfg.FS, s.cfg.Dir)
-	if err != nil {
-		return nil, err
-	}
-	disk := &kvpb.DiskUsage{Used: used, Reserve: s.space.reserve}
+func (s *Server) reportDiskSpace() *kvpb.DiskUsage {
+	disk := &kvpb.DiskUsage{Reserve: s.space.reserve}
 	if free, size, err := s.diskSpace(); err == nil {
 		disk.Free, disk.Size = free, size
 	}
-	return disk, nil
+	return disk
 }
 
 // AddUsage implements grpcio.UsageReporter.

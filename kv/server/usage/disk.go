@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// diskInterval is the minimum time between two measurements of the disk.
-	diskInterval = 5 * time.Second
+	// walkInterval is the minimum time between two walks through the data directory.
+	walkInterval = 5 * time.Second
 	// diskMaxAge is the age at which a measurement of the disk is no longer reported.
 	diskMaxAge = time.Minute
 	// maxDepth bounds the directories that DirSize descends into, because links may form a cycle.
@@ -24,24 +24,32 @@ const (
 
 // diskMeter keeps the latest measurement of the disk.
 type diskMeter struct {
-	measure func() (*kvpb.DiskUsage, error)
+	dirSize func() (uint64, error)
+	space   func() *kvpb.DiskUsage
+	// used is the result of the last walk. Only refresh uses these fields.
+	used     uint64
+	walkedAt time.Time
 
 	mu    sync.Mutex
 	usage *kvpb.DiskUsage
 	at    time.Time
 }
 
-// refresh measures the disk, unless it has just done so. An error leaves the previous measurement
-// in place.
+// refresh measures the disk. The free space is always new, because commands refuse to load data by
+// it, and their users make room and try again. An error leaves the previous measurement in place.
 func (d *diskMeter) refresh(context.Context) {
-	if time.Since(d.at) < diskInterval { // only this goroutine writes d.at
-		return
+	if time.Since(d.walkedAt) >= walkInterval {
+		used, err := d.dirSize()
+		if err != nil {
+			return
+		}
+		d.used, d.walkedAt = used, time.Now()
 	}
-	if usage, err := d.measure(); err == nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.usage, d.at = usage, time.Now()
-	}
+	usage := d.space()
+	usage.Used = d.used
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.usage, d.at = usage, time.Now()
 }
 
 // latest returns a copy of the latest measurement, or nil if there is no recent one.

@@ -14,8 +14,9 @@ type Sources struct {
 	CountKeys func(ctx context.Context, partition uint64) (machine.KeyCount, error)
 	// ReadKeyspaces reads the keyspaces of that replica.
 	ReadKeyspaces func(partition uint64) (machine.StoredKeyspaces, error)
-	// MeasureDisk measures the node's data directory.
-	MeasureDisk func() (*kvpb.DiskUsage, error)
+	// DirSize returns the size of the node's data directory, and DiskSpace all else about its disk.
+	DirSize   func() (uint64, error)
+	DiskSpace func() *kvpb.DiskUsage
 }
 
 // Meter holds the latest measurements of one node, and renews them on demand.
@@ -30,7 +31,7 @@ type Meter struct {
 // New returns a Meter, which measures only while Run runs.
 func New(sources Sources) *Meter {
 	return &Meter{
-		keys: newKeyMeter(sources.CountKeys), disk: &diskMeter{measure: sources.MeasureDisk},
+		keys: newKeyMeter(sources.CountKeys), disk: &diskMeter{dirSize: sources.DirSize, space: sources.DiskSpace},
 		keysWorker: newWorker(), diskWorker: newWorker(),
 		keyspaces:       &keyspaceMeter{read: sources.ReadKeyspaces, lists: map[replicaID]*kvpb.KeyspaceList{}},
 		keyspacesWorker: newWorker(),

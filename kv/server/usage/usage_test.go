@@ -19,7 +19,7 @@ import (
 )
 
 // fakeNode is node 1. It leads partition 1 and the metadata group, and follows in partition 2. Each
-// entry adds a key.
+// entry adds a key, and takes a byte of the disk.
 type fakeNode struct {
 	meter *Meter
 
@@ -46,9 +46,14 @@ func startNode(t *testing.T, cost time.Duration) *fakeNode {
 			n.spent += cost
 			return machine.KeyCount{Owner: raft.ReplicaID(n.replica), Index: n.applied, Keys: n.applied}, nil
 		},
-		MeasureDisk: func() (*kvpb.DiskUsage, error) {
+		DirSize: func() (uint64, error) {
 			wait()
-			return &kvpb.DiskUsage{Used: 7}, nil
+			return 7, nil
+		},
+		DiskSpace: func() *kvpb.DiskUsage {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return &kvpb.DiskUsage{Free: 100 - n.applied}
 		},
 	})
 	go n.meter.Run(t.Context())
@@ -89,6 +94,7 @@ func TestOnlyChangedReplicasAreCountedOnDemand(t *testing.T) {
 			}
 			require.Nil(t, s.Groups[2].KeyCount)
 			require.EqualValues(t, 7, s.Disk.Used)
+			require.Equal(t, 100-s.Groups[0].Applied, s.Disk.Free)
 		}
 		require.Equal(t, 4*time.Millisecond, n.timeSpent())
 	})
