@@ -18,6 +18,7 @@ const (
 	opArg       = "(arg)"
 	opClosure   = "(closure)"
 	opForValue  = "(for)"
+	opValues    = "(values)"
 	opNextItem  = "(ipairs)"
 	globalsName = "(globals)"
 )
@@ -43,7 +44,7 @@ func operators() library {
 	return library{
 		opTable: construct, opStore: store, opConcat: concat, opLength: lengthOperator,
 		opModulo: arithmetic("__mod", modulo), opClosure: closure, opForValue: forValue, opNextItem: nextItem,
-		opPower: arithmetic("__pow", power), opArg: argTable,
+		opPower: arithmetic("__pow", power), opArg: argTable, opValues: frame.count,
 	}
 }
 

@@ -175,12 +175,10 @@ func (r *rewriter) statement(stmt ast.Stmt) ast.Stmt {
 			Step: r.forValue(s.Step, "step"), Stmts: r.block(s.Stmts, s.Name),
 		}
 	case *ast.GenericForStmt:
-		// The compiler initializes only as many of the three control values as there are names.
-		names := slices.Clone(s.Names)
-		for len(names) < 3 {
-			names = append(names, unusedName)
-		}
-		return &ast.GenericForStmt{Names: names, Exprs: r.exprs(s.Exprs), Stmts: r.loopBody(r.block(s.Stmts, s.Names...))}
+		// The compiler gets the control values right only if one plain call returns them. Otherwise it
+		// initializes only as many as there are names, and overwrites the f() of f()[k]:gmatch(p).
+		controls := at(r, &ast.FuncCallExpr{Func: r.name(opValues), Args: r.exprs(s.Exprs)})
+		return &ast.GenericForStmt{Names: s.Names, Exprs: []ast.Expr{controls}, Stmts: r.loopBody(r.block(s.Stmts, s.Names...))}
 	case *ast.FuncDefStmt:
 		return r.functionDefinition(s)
 	case *ast.ReturnStmt:
