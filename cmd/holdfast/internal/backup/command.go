@@ -102,7 +102,7 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 	if err != nil {
 		return err
 	}
-	cl, err := o.Dial()
+	cl, err := o.Dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/batches"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
@@ -139,7 +140,7 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 		return err
 	}
 	defer r.from.close()
-	if r.client, err = o.Dial(); err != nil {
+	if r.client, err = o.Dial(ctx); err != nil {
 		return err
 	}
 	defer r.client.Close()
@@ -331,7 +332,7 @@ func (r *restoration) prepare(ctx context.Context, found contents, changed func(
 func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	batches := make(chan []client.RestoredPair)
+	queue := make(chan []client.RestoredPair)
 	live := r.streams.Live()
 	defer live.End()
 	var mu sync.Mutex
@@ -339,7 +340,7 @@ func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) e
 	var sending sync.WaitGroup
 	for range sendAhead {
 		sending.Go(func() {
-			for batch := range batches {
+			for batch := range queue {
 				if err := to.Put(ctx, batch); err != nil {
 					cancel(err)
 					continue
@@ -353,8 +354,8 @@ func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) e
 			}
 		})
 	}
-	err := r.sendBatches(ctx, batches)
-	close(batches)
+	err := r.sendBatches(ctx, queue)
+	close(queue)
 	sending.Wait()
 	if failed := context.Cause(ctx); failed != nil {
 		return failed
@@ -378,7 +379,7 @@ func (r *restoration) sendBatches(ctx context.Context, to chan<- []client.Restor
 			pair.TTL, pair.Leased, pair.Lease = e.TTL, e.Leased, e.Lease
 		}
 		batch, size = append(batch, pair), size+len(e.Key)+len(e.Value)
-		if len(batch) == restoreKeys || size >= restoreBytes {
+		if len(batch) == batches.Size(ctx, restoreKeys) || size >= restoreBytes {
 			to <- batch
 			batch, size = make([]client.RestoredPair, 0, len(batch)), 0
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/batches"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -100,7 +101,7 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 // partition sends the pages of a partition, and closes the channel after the last one or an error.
 func (s *scan) partition(ctx context.Context, partition uint64, pages chan<- page) {
 	defer close(pages)
-	next := client.SnapshotPage{Partition: partition &^ backup.KeyspaceBit, Keyspaces: partition&backup.KeyspaceBit != 0}
+	next := client.SnapshotPage{Partition: partition &^ backup.KeyspaceBit, Keyspaces: partition&backup.KeyspaceBit != 0, Limit: batches.Size(ctx, 0)}
 	if s.since != nil {
 		next.Since = s.since.Part(partition).Newest
 	}

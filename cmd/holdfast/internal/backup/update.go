@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/batches"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -184,7 +185,7 @@ func (u *updater) matchAll(ctx context.Context, from *source, total int) error {
 	if err := u.apply(ctx, from.entries(ctx, false), nil); err != nil {
 		return err
 	}
-	return u.apply(ctx, surplus(from.entries(ctx, false), u.client.Scan(ctx, nil), total/surplusKeys+1), nil)
+	return u.apply(ctx, surplus(from.entries(ctx, false), u.client.Scan(ctx, nil), total/batches.Size(ctx, surplusKeys)+1), nil)
 }
 
 // apply updates the keys that wanted accepts, or all of them if it is nil. It skips keyspaces.
@@ -203,7 +204,7 @@ func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, err
 		// Without copies, each entry could keep a whole block of the file in memory.
 		e.Key, e.Value = bytes.Clone(e.Key), bytes.Clone(e.Value)
 		batch, size = append(batch, e), size+len(e.Key)+len(e.Value)
-		if len(batch) == updateKeys || size >= restoreBytes {
+		if len(batch) == batches.Size(ctx, updateKeys) || size >= restoreBytes {
 			if err := u.write(ctx, batch); err != nil {
 				return err
 			}

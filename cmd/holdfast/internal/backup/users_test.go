@@ -60,7 +60,7 @@ func (k keyring) as(endpoints []string, name string) connection {
 }
 
 func (k keyring) dial(c connection) *client.Client {
-	cl, err := c.Dial()
+	cl, err := c.Dial(k.t.Context())
 	require.NoError(k.t, err)
 	k.t.Cleanup(func() { _ = cl.Close() })
 	return cl

@@ -82,7 +82,7 @@ func (s *command) bench(ctx context.Context, conn *connect.Options, o Options, c
 		s.streams.Talk("%s", line)
 	}}
 	for range conns {
-		cl, err := conn.Dial()
+		cl, err := conn.Dial(ctx)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
@@ -88,9 +88,9 @@ func (p *program) run(args ...string) (code int, out, talk string) {
 		env["HOLDFAST_ENDPOINTS"] = p.Proxy(intercept)
 		return p.execute(ctx, env, args)
 	}
-	testnode.InVirtualTime(p.t, func(t *testing.T, listen func() net.Listener) {
-		env["HOLDFAST_ENDPOINTS"] = testnode.Silent(t, listen())
-		code, out, talk = p.execute(t.Context(), env, args)
+	testnode.InVirtualTime(p.t, func(t *testing.T, network testnode.Network) {
+		env["HOLDFAST_ENDPOINTS"] = testnode.Silent(t, network.Listen())
+		code, out, talk = p.execute(connect.WithDialer(t.Context(), network.Dial), env, args)
 	})
 	return code, out, talk
 }

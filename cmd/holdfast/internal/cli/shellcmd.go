@@ -26,7 +26,7 @@ func (a *App) shellCommand() *cobra.Command {
 	c.Flags().BoolVar(&timing, "timing", false, "show the duration of each command (always on a terminal)")
 	expiry := keyops.ExpiryFlags(c, "the keys of PUT, CAS and INCR")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cl, err := conn.Dial()
+		cl, err := conn.Dial(c.Context())
 		if err != nil {
 			return err
 		}

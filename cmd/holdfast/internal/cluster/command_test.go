@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
@@ -120,8 +119,8 @@ func TestInvalidRequestsAreDenied(t *testing.T) {
 // CLUS-2: after --wait or an interruption the exit code is 5, and the message says what to do.
 func TestTimeIsUp(t *testing.T) { testnode.InVirtualTime(t, testTimeIsUp) }
 
-func testTimeIsUp(t *testing.T, listen func() net.Listener) {
-	c := newFakeClusterOn(t, 1, listen)
+func testTimeIsUp(t *testing.T, network testnode.Network) {
+	c := newFakeClusterOn(t, 1, network)
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "waiting until node 4 has caught up"}
 	}

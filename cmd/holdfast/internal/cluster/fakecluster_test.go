@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testport"
@@ -24,10 +25,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeCluster is the state shared by the fake nodes of a test.
 type fakeCluster struct {
-	t    *testing.T
-	stop context.Context
-	// listen returns the listener of a new node.
-	listen func() net.Listener
+	t       *testing.T
+	stop    context.Context
+	network testnode.Network
 
 	mu     sync.Mutex
 	nodes  map[uint64]*fakeNode
@@ -61,13 +61,13 @@ type fakeNode struct {
 
 // newFakeCluster starts nodes 1 to n. Node 1 leads in term 3.
 func newFakeCluster(t *testing.T, n uint64) *fakeCluster {
-	return newFakeClusterOn(t, n, func() net.Listener { return testport.Listen(t) })
+	return newFakeClusterOn(t, n, testnode.Network{Listen: func() net.Listener { return testport.Listen(t) }})
 }
 
-func newFakeClusterOn(t *testing.T, n uint64, listen func() net.Listener) *fakeCluster {
+func newFakeClusterOn(t *testing.T, n uint64, network testnode.Network) *fakeCluster {
 	stop, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	c := &fakeCluster{t: t, stop: stop, listen: listen, nodes: map[uint64]*fakeNode{}, leader: 1, term: 3}
+	c := &fakeCluster{t: t, stop: stop, network: network, nodes: map[uint64]*fakeNode{}, leader: 1, term: 3}
 	for id := uint64(1); id <= n; id++ {
 		c.start(id)
 	}
@@ -75,7 +75,7 @@ func newFakeClusterOn(t *testing.T, n uint64, listen func() net.Listener) *fakeC
 }
 
 func (c *fakeCluster) start(id uint64) *fakeNode {
-	l := c.listen()
+	l := c.network.Listen()
 	n := &fakeNode{c: c, id: id, address: l.Addr().String()}
 	c.nodes[id] = n
 	grpctest.Serve(c.t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, n) }, grpcio.ServerOptions()...)
@@ -178,7 +178,7 @@ func (c *fakeCluster) run(ctx context.Context, endpoints []string, args ...strin
 	if args[0] == "json" {
 		format, args = style.JSON, args[1:]
 	}
-	return testnode.Execute(ctx, "", args, func(s *style.Streams) *cobra.Command {
+	return testnode.Execute(connect.WithDialer(ctx, c.network.Dial), "", args, func(s *style.Streams) *cobra.Command {
 		return (&commands{streams: s, format: &format, pause: time.Millisecond}).command(endpoints)
 	})
 }

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -174,8 +173,8 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 
 // A removal does not begin to drain a node before the driver has said whether there is room.
 func TestRemovalChangesNothingWithoutTheDriversPlacement(t *testing.T) {
-	testnode.InVirtualTime(t, func(t *testing.T, listen func() net.Listener) {
-		c := withShards(newFakeClusterOn(t, 3, listen))
+	testnode.InVirtualTime(t, func(t *testing.T, network testnode.Network) {
+		c := withShards(newFakeClusterOn(t, 3, network))
 		c.nodes[1].placement = &kvpb.PlacementResponse{Code: kvpb.Code_OK, Partitions: 4, Replicas: 3}
 		c.fail(exit.NotApplied, "nothing was changed", c.addresses(1), "remove", "3", "--wait", "1s")
 		require.Empty(t, managed(c))
@@ -184,8 +183,8 @@ func TestRemovalChangesNothingWithoutTheDriversPlacement(t *testing.T) {
 
 // CLUS-5: a driver that comes and goes does not keep a drain without progress waiting.
 func TestElectionsAreNoProgress(t *testing.T) {
-	testnode.InVirtualTime(t, func(t *testing.T, listen func() net.Listener) {
-		c := withShards(newFakeClusterOn(t, 4, listen))
+	testnode.InVirtualTime(t, func(t *testing.T, network testnode.Network) {
+		c := withShards(newFakeClusterOn(t, 4, network))
 		c.shards.inPlace = true
 		lead := func(id uint64) {
 			c.mu.Lock()

@@ -14,8 +14,18 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// Dialer opens the connections of all commands. Only tests in virtual time set it; nil means TCP.
-var Dialer dial.Func
+type dialerKey struct{}
+
+// WithDialer returns a context in which commands open their connections with a function, instead of
+// over TCP. Tests in virtual time use it.
+func WithDialer(ctx context.Context, open dial.Func) context.Context {
+	return context.WithValue(ctx, dialerKey{}, open)
+}
+
+func dialerOf(ctx context.Context) dial.Func {
+	open, _ := ctx.Value(dialerKey{}).(dial.Func)
+	return open
+}
 
 type secureKey struct{}
 
@@ -41,7 +51,7 @@ func WithTLS(ctx context.Context, dir, tokenFile string, optional bool) (context
 // Node returns a gRPC connection to one node, with the certificate or token of the context.
 func Node(ctx context.Context, address string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	s, _ := ctx.Value(secureKey{}).(*dial.Secure)
-	return dial.Node(address, s.Open(Dialer, 0, dial.DeadAfter), append(more, s.TokenOptions()...)...)
+	return dial.Node(address, s.Open(dialerOf(ctx), 0, dial.DeadAfter), append(more, s.TokenOptions()...)...)
 }
 
 // ClusterOf returns the name of the cluster that the context's certificate or token belongs to, or

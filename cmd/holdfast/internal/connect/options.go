@@ -76,9 +76,10 @@ func (o *Options) Check() error {
 }
 
 // Dial returns a client of the cluster. It does not wait for a connection.
-func (o *Options) Dial() (*client.Client, error) {
-	c, err := client.Dial(context.Background(), client.Config{
-		Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile, Dialer: Dialer,
+func (o *Options) Dial(ctx context.Context) (*client.Client, error) {
+	// The first call reports that ctx has ended, together with its outcome.
+	c, err := client.Dial(context.WithoutCancel(ctx), client.Config{
+		Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile, Dialer: dialerOf(ctx),
 	})
 	if err != nil {
 		return nil, outcome.Explain(&outcome.Error{Kind: outcome.Denied, Err: err}, "connect to "+strings.Join(o.Endpoints, ", "))
@@ -87,8 +88,8 @@ func (o *Options) Dial() (*client.Client, error) {
 }
 
 // WithClient calls use with a client, and closes the client afterwards.
-func (o *Options) WithClient(use func(*client.Client) error) error {
-	c, err := o.Dial()
+func (o *Options) WithClient(ctx context.Context, use func(*client.Client) error) error {
+	c, err := o.Dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	}()
 	require.True(t, c.AwaitLeader(t.Context()))
 	o := connect.Options{Endpoints: c.Endpoints(), Timeout: time.Hour} // the limit of the tests is shorter
-	s, err := o.Dial()
+	s, err := o.Dial(t.Context())
 	require.NoError(t, err)
 	defer s.Close()
 	for i := range 20 {

@@ -179,7 +179,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 		return nil
 	}
 	conn := connect.Options{Endpoints: cluster.Endpoints(), Timeout: o.timeout, TLSDir: cluster.certs.operator()}
-	cl, err := conn.Dial()
+	cl, err := conn.Dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (s *commands) exportCommand() *cobra.Command {
 		if one.name != "" {
 			return s.exportKeyspace(c.Context(), conn, &one)
 		}
-		return conn.WithClient(func(cl *client.Client) error { return s.export(c.Context(), cl, conn, prefix) })
+		return conn.WithClient(c.Context(), func(cl *client.Client) error { return s.export(c.Context(), cl, conn, prefix) })
 	}
 	return c
 }

@@ -91,7 +91,7 @@ func (s *commands) snapshotOfCluster(ctx context.Context, conn *connect.Options,
 		s.streams.Talk("warning: if keyspace %s has users, the snapshot lacks them: %v", name, err)
 	}
 	s.warnOfRules(list, name)
-	err = conn.WithClient(func(cl *client.Client) (err error) {
+	err = conn.WithClient(ctx, func(cl *client.Client) (err error) {
 		file, err = etcd.Export(ctx, cl, name, keyspaces.Scratch(), progress)
 		return err
 	})

@@ -66,7 +66,7 @@ func (s *commands) importCommand() *cobra.Command {
 		if flags.dryRun {
 			return s.previewImport(ctx, source, interruptible(ctx, in))
 		}
-		return conn.WithClient(func(cl *client.Client) error { return s.importFrom(ctx, cl, conn, source, in) })
+		return conn.WithClient(ctx, func(cl *client.Client) error { return s.importFrom(ctx, cl, conn, source, in) })
 	}
 	return c
 }

@@ -61,7 +61,7 @@ func (s *commands) importKeyspace(ctx context.Context, conn *connect.Options, fl
 	if err := s.checkCluster(ctx, conn, source, &checked); err != nil {
 		return err
 	}
-	return conn.WithClient(func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
+	return conn.WithClient(ctx, func(cl *client.Client) error { return s.loadKeyspace(ctx, cl, conn, source, progress) })
 }
 
 // checkCluster returns an error if the cluster cannot take the import. checked has the sizes of the

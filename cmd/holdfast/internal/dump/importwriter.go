@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/batches"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
@@ -48,7 +49,7 @@ type importWriter struct {
 // add appends a pair to the batch. If a key occurs more than once, its last value wins.
 func (w *importWriter) add(ctx context.Context, p pairfile.Pair) error {
 	size := len(p.Key) + len(p.Value)
-	if w.seen[string(p.Key)] || len(w.batch) == importKeys || w.size+size > importBytes {
+	if w.seen[string(p.Key)] || len(w.batch) == batches.Size(ctx, importKeys) || w.size+size > importBytes {
 		if err := w.flush(ctx); err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ func (w *importWriter) flush(ctx context.Context) error {
 	if err := w.put(ctx, plain); err != nil {
 		return err
 	}
-	for some := range slices.Chunk(leased, importLeased) {
+	for some := range slices.Chunk(leased, batches.Size(ctx, importLeased)) {
 		if err := w.putIfAbsent(ctx, some); err != nil {
 			return err
 		}

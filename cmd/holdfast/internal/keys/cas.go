@@ -43,7 +43,7 @@ func (s *commands) casCommand() *cobra.Command {
 		if op.Value, err = s.value(args[1], literal); err != nil {
 			return err
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			res, err := cl.Do(c.Context(), op)
 			if err != nil {
 				return conn.ExplainWrite(err, "compare-and-set "+style.Bytes(op.Key))

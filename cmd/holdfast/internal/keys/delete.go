@@ -52,14 +52,14 @@ func (s *commands) deleteCommand() *cobra.Command {
 	config.Argument(c.Flags(), "prefix", "in-steps")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return conn.WithClient(func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix), inSteps) })
+			return conn.WithClient(c.Context(), func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix), inSteps) })
 		}
 		for _, key := range args {
 			if err := checkKey(key); err != nil {
 				return err
 			}
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			if len(args) > 1 {
 				return s.printDeletes(keyops.Delete(c.Context(), cl, conn, args))
 			}

@@ -47,7 +47,7 @@ func (s *commands) getCommand() *cobra.Command {
 		case len(args) > 1 && *s.format == style.Raw:
 			return exit.Usagef("use -o json, or get the keys one by one", "-o raw prints one value, got %d keys", len(args))
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			ctx := c.Context()
 			keys := make([][]byte, len(args))
 			for i, key := range args {

@@ -33,7 +33,7 @@ func (s *commands) incrCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			sum, err := keyops.Increment(c.Context(), cl, conn, []byte(args[0]), delta, *expiry)
 			if err != nil {
 				return err

@@ -44,7 +44,7 @@ func (s *commands) putCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			ctx := c.Context()
 			if len(pairs) > 1 {
 				results, err := cl.MultiPut(ctx, pairs)

@@ -78,7 +78,7 @@ func (s *commands) scanCommand() *cobra.Command {
 		case *s.format == style.Raw && !o.count:
 			return exit.Usagef("use -o json, or `holdfast get KEY -o raw`", "-o raw prints one value")
 		}
-		cl, err := conn.Dial()
+		cl, err := conn.Dial(c.Context())
 		if err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ func (s *commands) ttlCommand() *cobra.Command {
 		if err := checkKey(args[0]); err != nil {
 			return err
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			ttl, err := keyops.ReadTTL(c.Context(), cl, conn, []byte(args[0]))
 			if err != nil {
 				return err
@@ -77,7 +77,7 @@ func (s *commands) setTTL(ctx context.Context, conn *connect.Options, key string
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	return conn.WithClient(func(cl *client.Client) error {
+	return conn.WithClient(ctx, func(cl *client.Client) error {
 		change, err := keyops.SetTTL(ctx, cl, conn, []byte(key), ttl)
 		if err != nil {
 			return err

@@ -56,7 +56,7 @@ func (s *commands) txnCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return conn.WithClient(func(cl *client.Client) error {
+		return conn.WithClient(c.Context(), func(cl *client.Client) error {
 			res, err := cl.Batch(c.Context(), items)
 			if err := outcome.BatchError(&res, err); err != nil {
 				return conn.ExplainWrite(err, "execute the transaction")

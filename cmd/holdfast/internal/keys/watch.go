@@ -60,7 +60,7 @@ func (s *commands) watchCommand() *cobra.Command {
 			return err
 		}
 		spec.Token = position.token
-		cl, err := conn.Dial()
+		cl, err := conn.Dial(c.Context())
 		if err != nil {
 			return err
 		}

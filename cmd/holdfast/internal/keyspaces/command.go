@@ -245,7 +245,7 @@ func (s *commands) drop(ctx context.Context, name string, accepted bool) error {
 	if !accepted {
 		return exit.Usagef("to delete them, repeat the command with --accept-data-loss", "keyspace %s has %s (nothing was changed)", name, contents)
 	}
-	err = s.WithClient(func(cl *client.Client) error {
+	err = s.WithClient(ctx, func(cl *client.Client) error {
 		_, err := execute(ctx, cl, name, &etcdpb.Command{Drop: true})
 		err = s.ExplainWrite(err, "drop keyspace "+name)
 		if e, is := errors.AsType[*exit.Error](err); is && e.Code == exit.Unknown {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/batches"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -103,7 +104,7 @@ func (l *Loader) Add(ctx context.Context, r *etcdpb.Record) error {
 		r.Revision = keyspace.Floor(r.Revision, uint64(max(time.Now().UnixMicro(), 0)))
 	}
 	size := proto.Size(r)
-	if len(l.records) == loadRecords || l.size+size > loadBytes {
+	if len(l.records) == batches.Size(ctx, loadRecords) || l.size+size > loadBytes {
 		if err := l.Flush(ctx); err != nil {
 			return err
 		}

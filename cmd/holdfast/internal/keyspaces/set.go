@@ -145,7 +145,7 @@ func (s *commands) set(ctx context.Context, name string, command *etcdpb.Command
 		return err
 	}
 	var k *etcdpb.Summary
-	err = s.WithClient(func(cl *client.Client) error {
+	err = s.WithClient(ctx, func(cl *client.Client) error {
 		if err := s.sendSettings(ctx, cl, name, command); err != nil {
 			return err
 		}

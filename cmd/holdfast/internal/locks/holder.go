@@ -29,7 +29,7 @@ type holder struct {
 
 // holding calls do while this process holds a lock.
 func (s *commands) holding(ctx context.Context, conn *connect.Options, name string, o *lockOptions, do func(*holder) error) error {
-	cl, err := conn.Dial()
+	cl, err := conn.Dial(ctx)
 	if err != nil {
 		return err
 	}

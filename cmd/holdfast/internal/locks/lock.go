@@ -154,7 +154,7 @@ type holderJSON struct {
 }
 
 func (s *commands) showHolder(ctx context.Context, conn *connect.Options, name string) error {
-	cl, err := conn.Dial()
+	cl, err := conn.Dial(ctx)
 	if err != nil {
 		return err
 	}
