@@ -73,7 +73,9 @@ type Limits struct {
 	Renewals int
 	// Waiters bounds the open calls of Lock, Campaign and Observe.
 	Waiters int
-	Stream  stream.Limits
+	// SnapshotChunk bounds the bytes in one response of Snapshot.
+	SnapshotChunk int
+	Stream        stream.Limits
 }
 
 func (l *Limits) setDefaults() {

@@ -118,6 +118,7 @@ func (w *snapshotWriter) run(want freshness) (err error) {
 	held := w.newAccount()
 	held.Add(int64(w.file.memory))
 	defer held.Resize(0)
+	w.file.ChunkBytes = w.cfg.Limits.SnapshotChunk
 	return w.file.Send(w.ctx, w)
 }
 

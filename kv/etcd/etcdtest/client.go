@@ -129,13 +129,7 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 	if c.JSON {
 		return c.post(ctx, m, requests)
 	}
-	if c.Token != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "token", c.Token)
-	}
-	if c.RequireLeader {
-		ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
-	}
-	s, err := c.conns[c.Gzip].NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, m.fullName())
+	s, err := c.Stream(ctx, m)
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +139,17 @@ func (c Client) Open(ctx context.Context, m Method, requests ...proto.Message) (
 		}
 	}
 	return func(resp proto.Message) error { return s.RecvMsg(resp) }, s.CloseSend()
+}
+
+// Stream begins a call over gRPC, on which requests and responses can alternate.
+func (c Client) Stream(ctx context.Context, m Method) (grpc.ClientStream, error) {
+	if c.Token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "token", c.Token)
+	}
+	if c.RequireLeader {
+		ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
+	}
+	return c.conns[c.Gzip].NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, m.fullName())
 }
 
 // Get returns the HTTP status and the body of a page, such as /health.

@@ -55,6 +55,8 @@ type Snapshot struct {
 	Size int64
 	// UsesDisk is set if the contents are in a temporary file.
 	UsesDisk bool
+	// ChunkBytes may be set to the size of the chunks that Send writes.
+	ChunkBytes int
 
 	contents Contents
 	layout   layout
@@ -161,13 +163,14 @@ type chunker struct {
 }
 
 func (c *chunker) Write(b []byte) (int, error) {
+	size := cmp.Or(c.snapshot.ChunkBytes, sentChunk)
 	for rest := b; len(rest) > 0; {
-		if len(c.chunk) == sentChunk {
+		if len(c.chunk) == size {
 			if err := c.flush(); err != nil {
 				return 0, err
 			}
 		}
-		n := min(len(rest), sentChunk-len(c.chunk))
+		n := min(len(rest), size-len(c.chunk))
 		c.chunk = append(c.chunk, rest[:n]...)
 		rest = rest[n:]
 	}
