@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -35,7 +36,7 @@ const fullInProcessSeeds = 24
 // scenes are the counters of situations that the runs draw on purpose. Each occurs in several of
 // any fullInProcessSeeds seeds.
 var scenes = []string{
-	"Store calls repeated on another node", "Store watch responses", "responses of Store compared with a model",
+	"Store calls repeated on another node", "Store watch responses", "responses predicted in dialogs under faults",
 	"Store leases renewed", "Store leases revoked", "transactions with several keys of a Store lease",
 	"keys and locks of ended Store leases looked for", "keys of closed leases looked for", "attacks on the records of leases and locks",
 	"repeated calls of Lock that kept their token", "places in a queue compared after a repeated Lock", "calls of Lock that gave up",
@@ -44,6 +45,8 @@ var scenes = []string{
 	"model responses checked", "model keys expired", "TTLs compared after a rejected transaction",
 	"concurrent etcd ranges checked", "etcd leases expired", "etcd renewals behind another on their stream",
 	"etcd ranges of several pages that a write overtook", "etcd writes that were applied without a response",
+	"waiting calls predicted in dialogs", "calls in bursts of dialogs", "commands that a fault has stopped",
+	"damaged backups checked by commands", "clusters restored by commands", "clusters updated by commands",
 }
 
 // checks are the counters of activities that give up at an error, since faults may explain it. If
@@ -51,7 +54,7 @@ var scenes = []string{
 var checks = []string{
 	"calls rightly allowed", "calls rightly denied", "keys checked for read permission", "front ends toured",
 	"permissions withdrawn while a call relied on them", "lists of users restored", "CAs replaced",
-	"Redis replies predicted", "keys of large Redis commands compared", "deletions of all keys", "invalid requests rejected",
+	"invalid requests rejected",
 	"increments confirmed by a node that was stopped", "metrics checked", "statuses checked", "nodes that released all memory",
 	"nodes whose settings were checked", "data directories verified", "recoveries checked", "clusters recovered",
 	"writes that had to survive a recovery", plan.CounterTriggered, "etcd responses checked", "etcd watches checked",
@@ -65,7 +68,7 @@ var checks = []string{
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"keys of etcd snapshots checked", "etcd snapshots imported and exported",
-	"writes on full disks checked", "quotas reached and left", "mistyped keyspaces refused",
+	"quotas reached and left", "mistyped keyspaces refused",
 	"logins of tenants", "calls of tenants allowed", "calls of tenants denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked", "digests compared", "scrubs completed",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
@@ -131,18 +134,27 @@ func TestChaosInProcess(t *testing.T) {
 		evidence verdict.Evidence
 		outcomes = map[verdict.Outcome]int{}
 		seeds    = map[uint64]map[string]bool{}
+		part     = subprocess.Part(os.Getenv(subprocess.PartVariable))
 	)
+	require.Contains(t, []subprocess.Part{"", subprocess.OnlyChaos, subprocess.OnlyDialogs}, part, subprocess.PartVariable)
 	t.Cleanup(func() { // after the subtests
 		fmt.Fprintf(t.Output(), "%d in-process runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
 		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
 		}
-		if !t.Failed() && len(seeds) >= fullInProcessSeeds {
-			for _, counter := range scenes {
-				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
-			}
+		if t.Failed() || len(seeds) < fullInProcessSeeds {
+			return
 		}
-		if !t.Failed() && hasFullSeeds(seeds) {
+		if part != subprocess.OnlyChaos {
+			requireAllConditionsMet(t, seeds)
+		}
+		if part != "" {
+			return
+		}
+		for _, counter := range scenes {
+			assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
+		}
+		if hasFullSeeds(seeds) {
 			for _, counter := range checks {
 				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
 			}
@@ -159,6 +171,7 @@ func TestChaosInProcess(t *testing.T) {
 		}
 		t.Run(fmt.Sprintf("seed-%d", job.Seed), func(t *testing.T) {
 			t.Parallel()
+			job.Part = part
 			job.Dir = filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", job.Seed))
 			for _, job.Schedule = range schedules {
 				r, err := engine.execute(t, job)
@@ -219,12 +232,28 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	} {
 		succeeded["etcd "+m.Name] = false
 	}
+	require.Empty(t, slices.DeleteFunc(neverOccurred(succeeded, seeds), dialog.IsOccasion), "no run has exercised these calls: add them to a workload or a dialog")
+}
+
+// requireAllConditionsMet fails for each field that no dialog has sent or received, and for each
+// method that no dialog has called under some condition (DIALOG-3).
+func requireAllConditionsMet(t *testing.T, seeds map[uint64]map[string]bool) {
+	required := map[string]bool{}
+	for _, condition := range inprocess.Conditions {
+		required[dialog.Occasion("etcd "+etcdtest.Put.Name, condition)] = false
+	}
+	missing := slices.DeleteFunc(neverOccurred(required, seeds), func(name string) bool { return !dialog.IsOccasion(name) })
+	assert.Empty(t, missing, "these have occurred in no dialog: improve the generator")
+}
+
+// neverOccurred returns what is in required or in the Result.Calls of a seed, but has occurred in
+// none.
+func neverOccurred(required map[string]bool, seeds map[uint64]map[string]bool) []string {
 	for _, calls := range seeds {
-		for name, ok := range calls {
-			succeeded[name] = succeeded[name] || ok
+		for name, occurred := range calls {
+			required[name] = required[name] || occurred
 		}
 	}
-	require.Contains(t, succeeded, "Redis COMMAND", "no run has listed the Redis commands")
-	maps.DeleteFunc(succeeded, func(_ string, ok bool) bool { return ok })
-	require.Empty(t, slices.Sorted(maps.Keys(succeeded)), "no run has exercised these calls: add them to a workload or an activity")
+	maps.DeleteFunc(required, func(_ string, occurred bool) bool { return occurred })
+	return slices.Sorted(maps.Keys(required))
 }

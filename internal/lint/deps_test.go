@@ -45,7 +45,7 @@ var roles = []role{
 	{"attack/...", "*", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "the faults for real processes work with any server"},
 	{"examples/attack/cmd/attack-embedded", "* pebble", "", false, "Pebble is one of the libraries that this wrapper puts under attack"},
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
-	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
+	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/dialog/... testsuite/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
 	{"testsuite/... internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
 	{"...", "*", "", false, "gRPC, protobuf and Pebble can change without the rest: use kv/client, env.Engine or env.FS, or convert at the edge"},
 }

@@ -28,7 +28,7 @@ const (
 	OracleScans = "scans"
 	// OracleRedis requires that Redis commands have their documented replies.
 	OracleRedis = "redis"
-	// OracleStore requires that calls of Store have the responses that a model predicts.
+	// OracleStore requires that a repeated call of Store has the effect of a single one.
 	OracleStore = "store"
 )
 

@@ -2,8 +2,6 @@ package clients
 
 import (
 	"context"
-	"crypto/sha1"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -53,30 +51,14 @@ func stoppedAtError(reply any) bool {
 	return strings.HasPrefix(string(text), "STOPPED ")
 }
 
-// luaCommandsSHA is the name of luaCommands in EVALSHA.
-var luaCommandsSHA = fmt.Sprintf("%x", sha1.Sum([]byte(luaCommands)))
-
-// evalSteps returns EVAL or one of its variants, with a script that executes commands.
+// evalSteps returns EVAL or EVAL_RO, with a script that executes commands.
 func evalSteps(name string, declared []string, ending scriptEnding, steps []command) command {
 	eval := command{name, luaCommands, strconv.Itoa(len(declared))}
-	if strings.HasPrefix(name, "EVALSHA") {
-		eval[1] = luaCommandsSHA
-	}
 	eval = append(append(eval, declared...), string(ending))
 	for _, step := range steps {
 		eval = append(append(eval, strconv.Itoa(len(step))), step...)
 	}
 	return eval
-}
-
-// stepsOf is the inverse of evalSteps.
-func stepsOf(eval command) (ending scriptEnding, steps []command) {
-	declared, _ := strconv.Atoi(eval[2])
-	for rest := eval[4+declared:]; len(rest) > 0; {
-		words, _ := strconv.Atoi(rest[0])
-		steps, rest = append(steps, rest[1:1+words]), rest[1+words:]
-	}
-	return scriptEnding(eval[3+declared]), steps
 }
 
 // sendInLua executes the commands of items in one script, and returns their replies.

@@ -113,7 +113,10 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 		r.drivers = append(r.drivers, d)
 	}
 	if cfg.DialRedis != nil {
-		r.drivers = append(r.drivers, scriptDriver{r}, newHotKeys(r))
+		r.drivers = append(r.drivers, newHotKeys(r))
+	}
+	if cfg.DialRedis != nil && cfg.DialGRPC != nil {
+		r.drivers = append(r.drivers, dialogDriver{r})
 	}
 	r.drivers = append(r.drivers, newRangeDeletes(r))
 	if d := newChurn(r); d != nil {

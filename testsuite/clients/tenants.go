@@ -68,7 +68,6 @@ func (d *tenantDriver) scenes() []scene {
 		{"rewriting a key", (*storeLease).rewrite, 2},
 		{"renewing", (*storeLease).keepAlive, 1},
 		{"inspecting", (*storeLease).inspect, 2},
-		{"a dialog", (*storeLease).converse, 1},
 		{"contending for a lock", d.contend, 6},
 		{"waiting behind the Go client", (*storeLease).lockAfterRival, 1},
 		{"attacking the records", (*storeLease).attackRecords, 1},

@@ -40,7 +40,6 @@ var activities = []struct {
 	{"slow-connections", newSlowConnections},
 	{"monitoring", newMonitoring},
 	{"mistakes", newMistakes},
-	{"redis-dialog", newRedisDialog},
 	{"etcd", newEtcdClients},
 	{"etcd-crowd", newEtcdCrowd},
 	{"etcd-locks", newEtcdLocks},
@@ -55,7 +54,6 @@ var activities = []struct {
 	{"rotation", newRotation},
 	{"offline-check", newOfflineCheck},
 	{"permissions", newPermissions},
-	{"keyspace", newKeyspace},
 	{"verification", newVerification},
 	{"recovery", newLostMajority},
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -123,7 +124,7 @@ func (e *etcdClients) awaitService(ctx context.Context) (err error) {
 }
 
 // draw returns a request whose result does not depend on the time.
-func (e *etcdClients) draw() etcdRequest {
+func (e *etcdClients) draw() etcddialog.Request {
 	g := etcdmodel.Generator{Rand: e.random, Model: e.worlds[0].Model}
 	for e.inDoubt < maxInDoubt && e.random.IntN(3) != 0 {
 		c := g.Command()
@@ -132,10 +133,10 @@ func (e *etcdClients) draw() etcdRequest {
 		}
 		if !c.Drop && len(c.Renew) <= 1 {
 			e.enlarge(c.Op.GetRequestTxn())
-			return etcdRequest{command: c}
+			return etcddialog.Request{Command: c}
 		}
 	}
-	return etcdRequest{query: g.Query()}
+	return etcddialog.Request{Query: g.Query()}
 }
 
 func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
@@ -147,7 +148,7 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 	c.JSON = e.random.IntN(2) == 0
 	// Most failures to connect would otherwise leave a write in doubt.
 	if c.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("absent")}, &etcdpb.Empty{}) != nil {
-		return status.Error(codes.Unavailable, etcdNoLeader)
+		return status.Error(codes.Unavailable, etcddialog.NoLeader)
 	}
 	err := c.Call(ctx, m, req, resp)
 	e.run.noteEtcdCall(m, c.JSON, err == nil)
@@ -155,22 +156,22 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 }
 
 // call makes a call, keeps the worlds that explain its result, and reports whether it has one.
-func (e *etcdClients) call(ctx context.Context, req etcdRequest) bool {
-	method, message, resp := req.call()
+func (e *etcdClients) call(ctx context.Context, req etcddialog.Request) bool {
+	method, message, resp := req.Call()
 	err := e.send(ctx, method, message, resp)
 	if txn, ok := message.(*etcdpb.TxnRequest); ok && e.checkLimits(txn, err) {
 		return false
 	}
-	failure, executed := etcdFailures[status.Convert(err).Message()]
+	failure, executed := etcddialog.FailureOf(err)
 	switch {
 	case executed:
 	case !slices.Contains([]codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.ResourceExhausted}, status.Code(err)):
 		e.run.Report(verdict.Violationf(OracleEtcd, "error", "%s %v: %v", method.Name, message, err))
 		return false
-	case req.command != nil && etcdOutcome(err) == history.Unknown:
+	case req.Command != nil && etcdOutcome(err) == history.Unknown:
 		e.inDoubt++
 		for i := range e.worlds {
-			e.worlds[i].late = append(slices.Clip(e.worlds[i].late), req.command)
+			e.worlds[i].late = append(slices.Clip(e.worlds[i].late), req.Command)
 		}
 		return false
 	default:
@@ -181,8 +182,8 @@ func (e *etcdClients) call(ctx context.Context, req etcdRequest) bool {
 	var want proto.Message
 	for _, w := range withLateWrites(e.worlds) {
 		w.Model = w.Clone()
-		reply := req.execute(w.Model)
-		if want = req.response(reply); reply.Failure == failure && (err != nil || proto.Equal(want, withoutVariables(resp))) {
+		reply := req.Execute(w.Model)
+		if want = req.Response(reply); reply.Failure == failure && (err != nil || proto.Equal(want, etcddialog.WithoutVariables(resp))) {
 			next = append(next, w)
 		}
 	}
@@ -242,8 +243,8 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 		for i := 0; i < etcdCallsAfterHealing && more.Err() == nil; i++ {
 			e.call(ctx, e.draw())
 		}
-		last := etcdRequest{command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
-		read := etcdRequest{query: &etcdpb.Query{Page: allEtcdKeys()}}
+		last := etcddialog.Request{Command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
+		read := etcddialog.Request{Query: &etcdpb.Query{Page: allEtcdKeys()}}
 		for done := false; !done && sleep.For(ctx, 100*time.Millisecond); {
 			done = e.call(ctx, read) && (e.inDoubt > maxInDoubt || e.call(ctx, last))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -66,7 +67,7 @@ type seenRevision struct {
 
 // crowdCall is a write or a range. response is nil unless it has succeeded.
 type crowdCall struct {
-	request  etcdRequest
+	request  etcddialog.Request
 	response etcdResponse
 	err      error
 	// executed is set once the model has executed a write.
@@ -206,7 +207,7 @@ func (c *crowdClient) makeCalls(ctx context.Context) {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		err = plan.Pick(s, calls...)(attempt)
 		cancel()
-		if _, answered := etcdFailures[status.Convert(err).Message()]; answered || impatient {
+		if _, answered := etcddialog.FailureOf(err); answered || impatient {
 			err = nil
 		}
 		if healed && err == nil {
@@ -237,8 +238,8 @@ func (c *crowdClient) call(ctx context.Context, m etcdtest.Method, req proto.Mes
 	return err
 }
 
-func (c *crowdClient) send(ctx context.Context, req etcdRequest) *crowdCall {
-	m, message, resp := req.call()
+func (c *crowdClient) send(ctx context.Context, req etcddialog.Request) *crowdCall {
+	m, message, resp := req.Call()
 	if err := c.call(ctx, m, message, resp.(etcdResponse)); err != nil {
 		return &crowdCall{request: req, err: err}
 	}
@@ -258,7 +259,7 @@ func (c *crowdClient) put(ctx context.Context, key string, lease int64, other *e
 	if other != nil {
 		op = &etcdpb.RequestOp{RequestTxn: &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{op, other}}}
 	}
-	call := c.send(ctx, etcdRequest{command: &etcdpb.Command{Op: op}})
+	call := c.send(ctx, etcddialog.Request{Command: &etcdpb.Command{Op: op}})
 	c.locked(func() { c.writes[value] = call })
 	return call.err
 }
@@ -267,7 +268,7 @@ func (c *crowdClient) put(ctx context.Context, key string, lease int64, other *e
 func (c *crowdClient) read(ctx context.Context) error {
 	req := cmp.Or(plan.Pick(c.draw.Rand, c.draw.Query().Page, nil), allEtcdKeys())
 	req.Revision = 0
-	call := c.send(ctx, etcdRequest{query: &etcdpb.Query{Page: req}})
+	call := c.send(ctx, etcddialog.Request{Query: &etcdpb.Query{Page: req}})
 	if status.Code(call.err) == codes.OutOfRange {
 		c.violate("range", "the range {%v} names no revision, but failed with: %v", req, call.err)
 	}
@@ -315,7 +316,7 @@ func (c *crowdClient) readStream(ctx context.Context) error {
 		return err
 	}
 	c.received(etcdtest.RangeStream, sent, whole.Header)
-	c.noteRange(&crowdCall{request: etcdRequest{query: &etcdpb.Query{Page: req}}, response: whole})
+	c.noteRange(&crowdCall{request: etcddialog.Request{Query: &etcdpb.Query{Page: req}}, response: whole})
 	return nil
 }
 
@@ -339,7 +340,7 @@ func (c *crowdClient) grant(ctx context.Context) error {
 	}
 	resp := &etcdpb.LeaseResponse{}
 	if err := c.call(ctx, etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: l.ttl}, resp); err != nil {
-		if _, rejected := etcdFailures[status.Convert(err).Message()]; rejected {
+		if _, rejected := etcddialog.FailureOf(err); rejected {
 			c.violate("lease", "a grant without an ID failed with: %v", err)
 		}
 		return err

@@ -62,7 +62,7 @@ func (e *etcdClients) checkLimits(txn *etcdpb.TxnRequest, err error) (refused bo
 		}
 	case text == "etcdserver: request is too large":
 		correct = size > limits.Bytes
-	case etcdFailures[text] == etcdpb.Failure_TOO_MANY_OPS:
+	case failedWith(err, etcdpb.Failure_TOO_MANY_OPS):
 		correct = width > limits.TxnOps
 	case strings.Contains(text, "needs feature level 9"):
 		correct = raised

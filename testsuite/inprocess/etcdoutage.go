@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -85,7 +86,7 @@ func (o *etcdOutage) during(ctx context.Context) {
 	resp, err := o.receive(o.demanding, cutOffBound(o.run))
 	// A small limit may have rejected a read of the changes, which ends such a watch too.
 	limited := len(o.run.Plan.Limits) > 0 && status.Code(err) == codes.Unavailable
-	if status.Convert(err).Message() != etcdNoLeader && !limited {
+	if status.Convert(err).Message() != etcddialog.NoLeader && !limited {
 		o.node.violate(OracleCutOff, "etcd-leader", "is cut off, and a watch that requires a leader got {%v} and: %v", resp, err)
 		return
 	}
@@ -104,7 +105,7 @@ func (o *etcdOutage) inspect(ctx context.Context) error {
 	if err := o.port.Call(ctx, etcdtest.Status, &etcdpb.Empty{}, state); err != nil {
 		return fmt.Errorf("the status: %w", err)
 	}
-	if state.Leader != 0 || !slices.Contains(state.Errors, etcdNoLeader) {
+	if state.Leader != 0 || !slices.Contains(state.Errors, etcddialog.NoLeader) {
 		return fmt.Errorf("its status is {%v}", state)
 	}
 	if err := o.port.Call(ctx, etcdtest.MemberList, &etcdpb.Empty{}, list); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 )
 
 // The keyspaces of a run. One name extends another, and those two keyspaces have the same keys, so
@@ -115,19 +116,22 @@ func allEtcdChanges(from int64) *etcdpb.WatchCreateRequest {
 // etcdOutcome returns what the error of a write says about its effect.
 func etcdOutcome(err error) history.Outcome {
 	text := status.Convert(err).Message()
-	_, rejected := etcdFailures[text]
+	_, rejected := etcddialog.FailureOf(err)
 	switch {
 	case err == nil:
 		return history.OK
-	case rejected, text == etcdNoLeader, text == etcdOverloaded:
+	case rejected, text == etcddialog.NoLeader, text == etcddialog.Overloaded:
 		return history.Failed
 	}
 	return history.Unknown
 }
 
-func isCompacted(err error) bool {
-	return etcdFailures[status.Convert(err).Message()] == etcdpb.Failure_COMPACTED
+func failedWith(err error, f etcdpb.Failure) bool {
+	got, _ := etcddialog.FailureOf(err)
+	return got == f
 }
+
+func isCompacted(err error) bool { return failedWith(err, etcdpb.Failure_COMPACTED) }
 
 func equalMessages[M proto.Message](a, b []M) bool {
 	return slices.EqualFunc(a, b, func(x, y M) bool { return proto.Equal(x, y) })

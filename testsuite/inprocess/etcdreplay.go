@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 )
 
@@ -105,11 +106,11 @@ func (c *etcdCrowd) explain(m *etcdmodel.Model, e *etcdpb.Event, arrived time.Ti
 		return fmt.Errorf("the write had failed with: %w", w.err)
 	}
 	w.executed = true
-	want := w.request.response(w.request.execute(m))
+	want := w.request.Response(w.request.Execute(m))
 	if w.err != nil {
 		c.run.Count("etcd writes that were applied without a response", 1)
-	} else if !proto.Equal(want, withoutVariables(w.response)) {
-		return fmt.Errorf("{%v} returned {%v}, and the model {%v}", w.request.command, w.response, want)
+	} else if !proto.Equal(want, etcddialog.WithoutVariables(w.response)) {
+		return fmt.Errorf("{%v} returned {%v}, and the model {%v}", w.request.Command, w.response, want)
 	}
 	return nil
 }
@@ -118,15 +119,15 @@ func (c *etcdCrowd) explain(m *etcdmodel.Model, e *etcdpb.Event, arrived time.Ti
 func (c *etcdCrowd) compare(m *etcdmodel.Model) {
 	for _, w := range c.writes {
 		if w.err == nil && !w.executed {
-			c.violate("lost", "{%v} returned {%v}, but is not in the history", w.request.command, w.response)
+			c.violate("lost", "{%v} returned {%v}, but is not in the history", w.request.Command, w.response)
 		}
 	}
 	for _, r := range c.ranges {
-		req := r.request.query
+		req := r.request.Query
 		req.Page.Revision = r.response.GetHeader().GetRevision()
 		reply := m.Query(req)
 		reply.Revision = req.Page.Revision
-		if want := r.request.response(reply); !proto.Equal(want, withoutVariables(r.response)) {
+		if want := r.request.Response(reply); !proto.Equal(want, etcddialog.WithoutVariables(r.response)) {
 			c.violate("range", "{%v} returned {%v}, and the model {%v}", req.Page, r.response, want)
 		}
 	}

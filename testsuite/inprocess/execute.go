@@ -23,7 +23,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 // Options configure a run.
@@ -32,6 +34,8 @@ type Options struct {
 	Variant *Variant
 	// Activity returns one more activity for this run. It may be nil.
 	Activity func(*Run) *Activity
+	// Part selects the parts of the run.
+	Part subprocess.Part
 	// Echo receives each line of Result.Log at once, for runs that hang or crash. It may be nil.
 	Echo func(line string)
 }
@@ -52,25 +56,42 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 	if o.Variant == nil {
 		o.Variant = new(DrawVariant(p.Seed))
 	}
-	calls := map[string]bool{}
-	// WithRestore only passes on the errors of the function.
-	res, _ := scenario.WithRestore(p, func(p *plan.Plan, restore *clients.Backup) (*scenario.Result, error) {
-		e := executeOne(t, p, o, restore)
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		for name, succeeded := range e.calls {
-			calls[name] = calls[name] || succeeded
-		}
-		res := &scenario.Result{Plan: p, Took: e.virtual, Observations: e.seen}
-		res.Course, res.Log, res.Backup = e.course, e.journal.String(), e.backup
-		res.Verdict, res.Differences = e.Judge()
-		return res, nil
-	})
-	return &Result{Result: *res, Variant: *o.Variant, Calls: calls}
+	r := &Result{Result: scenario.Result{Plan: p, Verdict: verdict.Verdict{Outcome: verdict.Pass}}, Variant: *o.Variant, Calls: map[string]bool{}}
+	r.Course = events.NewLog(events.DefaultLimit)
+	if o.Part != subprocess.OnlyDialogs {
+		// WithRestore only passes on the errors of the function.
+		chaos, _ := scenario.WithRestore(p, func(p *plan.Plan, restore *clients.Backup) (*scenario.Result, error) {
+			return r.add(executeOne(t, p, o, restore, (*execution).execute)), nil
+		})
+		r.Result = *chaos
+	}
+	if o.Part != subprocess.OnlyChaos && run.Sound(&r.Verdict) {
+		variant := calmVariant(p.Seed)
+		o.Variant = &variant
+		dialogs := r.add(executeOne(t, calmPlan(p.Seed, &variant), o, nil, (*execution).converse))
+		r.Verdict = run.WithRestored(&r.Verdict, &dialogs.Verdict)
+		r.Took += dialogs.Took
+		r.Log += dialogs.Log
+	}
+	return r
 }
 
-// executeOne runs one cluster. If restore is not nil, it is restored before the workloads start.
-func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) *execution {
+// add adds the calls of an execution, and returns the rest of its result.
+func (r *Result) add(e *execution) *scenario.Result {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for name, succeeded := range e.calls {
+		r.Calls[name] = r.Calls[name] || succeeded
+	}
+	res := &scenario.Result{Plan: e.Plan, Took: e.virtual, Observations: e.seen}
+	res.Course, res.Log, res.Backup = e.course, e.journal.String(), e.backup
+	res.Verdict, res.Differences = e.Judge()
+	return res
+}
+
+// executeOne calls play in a bubble. If restore is not nil, it is restored before the workloads
+// start.
+func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup, play func(*execution)) *execution {
 	// An abandoned attempt never ends, so nothing else orders its store before the load below.
 	var last atomic.Pointer[execution]
 	stuck, frozen := bubble.Run(t, func(*testing.T) {
@@ -79,7 +100,7 @@ func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) 
 		if abandoned := last.Swap(e); abandoned != nil {
 			abandoned.removeTempDirs(t)
 		}
-		e.execute()
+		play(e)
 	})
 	e := last.Load()
 	e.removeTempDirs(t)
@@ -151,7 +172,8 @@ func (e *execution) execute() {
 		e.play(ctx, n, faults)
 	}
 	e.virtual = e.Now()
-	e.shutDown(n)
+	n.operator.close()
+	e.shutDown()
 	for _, a := range e.activities {
 		if a.Check != nil {
 			a.Check()
@@ -311,8 +333,7 @@ func (e *execution) await(what string, closeIt func()) {
 }
 
 // shutDown stops all nodes gracefully, and waits for their goroutines (INP-4).
-func (e *execution) shutDown(n *nemesis) {
-	n.operator.close()
+func (e *execution) shutDown() {
 	for _, c := range e.clusters {
 		c.Each(func(node *Node) {
 			if node.brakes.applied() {

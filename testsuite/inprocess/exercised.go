@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-// noteCall records in Result.Calls that the nodes offer a call, and whether it has succeeded.
-func (r *Run) noteCall(name string, succeeded bool) {
+// Note records in Result.Calls that the nodes offer a call, and whether it has succeeded.
+func (r *Run) Note(name string, succeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls[name] = r.calls[name] || succeeded
@@ -23,8 +23,8 @@ func (r *Run) noteEtcdCall(m etcdtest.Method, json, succeeded bool) {
 	if json {
 		protocol = "JSON"
 	}
-	r.noteCall("etcd "+m.Name, succeeded)
-	r.noteCall("etcd over "+protocol, succeeded)
+	r.Note("etcd "+m.Name, succeeded)
+	r.Note("etcd over "+protocol, succeeded)
 }
 
 // noteRedisReply records the reply to a Redis command.
@@ -32,17 +32,7 @@ func (r *Run) noteRedisReply(command string, reply any) {
 	switch reply.(type) {
 	case resp.Error, error:
 	default:
-		r.noteCall("Redis "+strings.ToUpper(command), reply != "QUEUED")
-	}
-}
-
-// noteRedisCommands records the commands in the reply to COMMAND.
-func (r *Run) noteRedisCommands(reply any) {
-	commands, _ := reply.([]any)
-	for _, c := range commands {
-		if fields, _ := c.([]any); len(fields) > 0 {
-			r.noteCall("Redis "+strings.ToUpper(replyText(fields[0])), false)
-		}
+		r.Note("Redis "+strings.ToUpper(command), reply != "QUEUED")
 	}
 }
 
@@ -50,7 +40,7 @@ func (r *Run) noteRedisCommands(reply any) {
 func (r *Run) notingCalls() []grpc.DialOption {
 	unary := func(ctx context.Context, method string, in, out any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		err := invoke(ctx, method, in, out, conn, opts...)
-		r.noteCall(method, err == nil)
+		r.Note(method, err == nil)
 		return err
 	}
 	stream := func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
@@ -72,6 +62,6 @@ type notingStream struct {
 
 func (s notingStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
-	s.run.noteCall(s.method, err == nil)
+	s.run.Note(s.method, err == nil)
 	return err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 func TestMain(m *testing.M) {
@@ -44,7 +45,7 @@ func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Resu
 	if race.Enabled {
 		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead: make test-full")
 	}
-	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare})
+	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare, Part: subprocess.OnlyChaos})
 }
 
 func configure(change func(*Node, *server.Config)) func(*Run) *Activity {

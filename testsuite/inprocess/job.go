@@ -31,7 +31,7 @@ func PlanOf(job subprocess.Job) *plan.Plan {
 // ExecuteJob executes a job in this process, and saves the run if it fails. The process must follow
 // the job's schedule, if it has one.
 func ExecuteJob(t *testing.T, job subprocess.Job) (*subprocess.Outcome, error) {
-	r := Execute(t, PlanOf(job), Options{})
+	r := Execute(t, PlanOf(job), Options{Part: job.Part})
 	outcome := &subprocess.Outcome{Plan: r.Plan, Verdict: r.Verdict, Took: r.Took, Calls: r.Calls}
 	if job.Schedule != 0 {
 		outcome.Hash = r.hash()

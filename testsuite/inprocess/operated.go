@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -96,16 +94,6 @@ func (o *operated) mayRestart() {
 
 // attempt tries a write once. It returns client.ErrNoSpace for its API's error for a lack of space.
 type attempt func(context.Context) error
-
-func (o *operated) etcdWrite(m etcdtest.Method, req proto.Message) attempt {
-	return func(ctx context.Context) error {
-		err := o.call(ctx, m, req, &etcdpb.Empty{})
-		if s := status.Convert(err); s.Code() == codes.ResourceExhausted && s.Message() == etcdNoSpace {
-			return client.ErrNoSpace
-		}
-		return err
-	}
-}
 
 // fits repeats a write until it succeeds, or is rejected for a lack of space.
 func (a attempt) fits(ctx context.Context) (fits bool, err error) {

@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
-	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
-// quota fills a keyspace of the healed cluster up to a quota.
+// quota fills a keyspace of the healed cluster up to a quota, and requires that it makes room by
+// itself. The dialogs check which writes are rejected.
 type quota struct{ *operated }
 
 func newQuota(r *Run) *Activity {
@@ -30,10 +28,6 @@ func (q quota) set(ctx context.Context, bytes int64) error {
 }
 
 func (q quota) play(ctx context.Context) error {
-	lease := &etcdpb.LeaseResponse{}
-	if err := q.insist(ctx, etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, lease); err != nil {
-		return err
-	}
 	if err := q.fill(ctx); err != nil {
 		return fmt.Errorf("filling a keyspace up to its quota: %w", err)
 	}
@@ -43,24 +37,8 @@ func (q quota) play(ctx context.Context) error {
 	}
 	put := &etcdpb.PutRequest{Key: []byte("quota/last")}
 	erase := &etcdpb.DeleteRangeRequest{Key: []byte("quota/"), RangeEnd: []byte(endOf("quota/"))}
-	for _, w := range []struct {
-		method etcdtest.Method
-		req    proto.Message
-		fits   bool
-	}{
-		{etcdtest.Put, put, false},
-		{etcdtest.Txn, &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{{RequestPut: put}}}, false},
-		{etcdtest.Grant, &etcdpb.LeaseGrantRequest{TTL: lastingTTL}, false},
-		{etcdtest.KeepAlive, &etcdpb.LeaseRequest{ID: lease.ID}, true},
-		{etcdtest.Txn, &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{{RequestDeleteRange: erase}}}, true},
-	} {
-		fits, err := q.etcdWrite(w.method, w.req).fits(ctx)
-		if err != nil {
-			return fmt.Errorf("%s at the quota: %w", w.method.Name, err)
-		}
-		if fits != w.fits {
-			q.run.Report(verdict.Violationf(OracleSpace, "quota", "at the quota, %s {%v} was accepted: %t", w.method.Name, w.req, fits))
-		}
+	if err := q.insist(ctx, etcdtest.DeleteRange, erase, &etcdpb.Empty{}); err != nil {
+		return fmt.Errorf("deleting keys at the quota: %w", err)
 	}
 	// The keyspace has to compact its history by itself.
 	if err := q.insist(ctx, etcdtest.Put, put, &etcdpb.Empty{}); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -75,7 +76,7 @@ func countIncrements(conn net.Conn) (applied, unknown int) {
 		}
 		if _, isNumber := reply.(int64); isNumber {
 			applied++
-		} else if replyText(reply) == "-UNKNOWN" {
+		} else if text, _ := reply.(resp.Error); strings.HasPrefix(string(text), "UNKNOWN ") {
 			unknown++
 		}
 	}

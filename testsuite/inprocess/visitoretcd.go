@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -115,7 +116,7 @@ func (e *etcdVisitor) single(ctx context.Context, form etcdOperation) {
 		e.send(ctx, etcdtest.Range, op.RequestRange, need)
 		return
 	}
-	m, req, _ := etcdRequest{command: &etcdpb.Command{Op: op}}.call()
+	m, req, _ := etcddialog.Request{Command: &etcdpb.Command{Op: op}}.Call()
 	e.send(ctx, m, req, need)
 }
 

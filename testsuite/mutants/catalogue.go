@@ -103,8 +103,8 @@ func parse(name string, text []byte) (Mutant, error) {
 		return m, fmt.Errorf("origin must be %s (the source is a bug report of another system) or %s", External, Own)
 	case (len(m.Oracles) == 0) != m.IsDirected():
 		return m, errors.New("either oracles or a directed test find it")
-	case m.Testbed != Simulation && m.Testbed != InProcess && m.Testbed != Live:
-		return m, fmt.Errorf("testbed must be %s or %s, or be left out for the simulation", InProcess, Live)
+	case defaultSeeds[m.Testbed] == 0:
+		return m, fmt.Errorf("testbed must be %s, %s or %s, or be left out for the simulation", InProcess, Dialogs, Live)
 	case m.Testbed != Simulation && m.IsDirected():
 		return m, errors.New("a directed test has no testbed")
 	case m.Sharded && m.IsDirected() && !m.Specification.IsSafetyBug():

@@ -24,7 +24,8 @@ const replaySeeds = 2000
 const recordRuns = 400
 
 // needsPlan reports whether the mutant is replayed from a kept plan where a hunt takes too long.
-func (m *Mutant) needsPlan() bool { return !m.Quick && !m.IsDirected() }
+// Dialogs use only the seed of a plan.
+func (m *Mutant) needsPlan() bool { return !m.Quick && !m.IsDirected() && m.Testbed != Dialogs }
 
 func (m *Mutant) planFile() string { return m.ID + ".json" }
 

@@ -16,14 +16,17 @@ type Testbed string
 const (
 	// Simulation runs the pure code deterministically (testsuite/run).
 	Simulation Testbed = ""
-	// InProcess runs real servers and clients in one process (testsuite/inprocess).
+	// InProcess runs real servers and clients in one process (testsuite/inprocess), with the
+	// workloads and the faults of a plan.
 	InProcess Testbed = "in-process"
+	// Dialogs is the part of an in-process run in which models predict every response.
+	Dialogs Testbed = "dialogs"
 	// Live runs real processes (testsuite/live).
 	Live Testbed = "live"
 )
 
 // defaultSeeds are the budgets of mutants that name none. They reflect the cost of a run.
-var defaultSeeds = map[Testbed]uint64{Simulation: DefaultSeeds, InProcess: 600, Live: 20}
+var defaultSeeds = map[Testbed]uint64{Simulation: DefaultSeeds, InProcess: 600, Dialogs: 100, Live: 20}
 
 // shellReplays is how often a kept plan runs with real shells before the mutant is searched for.
 // Live runs do not repeat exactly, and a change of the code changes the course of a schedule.
@@ -43,11 +46,15 @@ func (b *Builder) huntInProcess(ctx context.Context, m *Mutant, t Task) (*Report
 		return nil, err
 	}
 	runner := subprocess.Runner{Program: program, Env: Environ(m)}
+	part := subprocess.OnlyChaos
+	if t.Testbed == Dialogs {
+		part = subprocess.OnlyDialogs
+	}
 	r := new(Report)
 	for i := range t.Seeds {
-		job := subprocess.Job{Seed: t.From + i, Schedule: 1}
+		job := subprocess.Job{Seed: t.From + i, Part: part, Schedule: 1}
 		if t.Plan != nil {
-			job = subprocess.Job{Plan: t.Plan, Schedule: max(t.Plan.Schedule, 1) + i}
+			job = subprocess.Job{Plan: t.Plan, Part: part, Schedule: max(t.Plan.Schedule, 1) + i}
 		}
 		outcome, err := runner.Run(ctx, job)
 		if err != nil {

@@ -109,7 +109,7 @@ func (r *Report) finds(m *Mutant) bool { return r.Found != nil && m.Names(r.Foun
 // hunt carries out a task with a mutant switched on, or with none if m is nil.
 func (b *Builder) hunt(ctx context.Context, m *Mutant, t Task) (*Report, error) {
 	switch t.Testbed {
-	case InProcess:
+	case InProcess, Dialogs:
 		return b.huntInProcess(ctx, m, t)
 	case Live:
 		return b.huntLive(ctx, m, t)

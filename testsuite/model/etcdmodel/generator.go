@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/model/fields"
 )
 
 // keys has prefixes of other keys, and the smallest and the largest byte.
@@ -24,12 +25,14 @@ func (g Generator) oneIn(n int) bool { return g.Rand.IntN(n) == 0 }
 
 func (g Generator) key() []byte { return []byte(pick(g, keys...)) }
 
-// span returns one key, or a range that may be open-ended or empty.
-func (g Generator) span() (key, end []byte) {
+// rangeEnd selects one key, or a range that may be open-ended or empty.
+func (g Generator) rangeEnd() []byte { return pick(g, nil, nil, nil, []byte{0}, g.key(), []byte("e")) }
+
+// mayTakeAll sometimes widens a range to all keys.
+func (g Generator) mayTakeAll(key, end *[]byte) {
 	if g.oneIn(8) {
-		return []byte{0}, []byte{0}
+		*key, *end = []byte{0}, []byte{0}
 	}
-	return g.key(), pick(g, nil, nil, nil, []byte{0}, g.key(), []byte("e"))
 }
 
 func (g Generator) value() []byte {
@@ -45,8 +48,8 @@ func (g Generator) revision() int64 {
 
 func (g Generator) anyLease() int64 { return pick[int64](g, 1, 2, 3, 256, -1, -2) }
 
-// lease returns the ID of a lease that probably exists, or else 0.
-func (g Generator) lease() int64 {
+// Lease returns the ID of a lease that probably exists, or else 0.
+func (g Generator) Lease() int64 {
 	if g.oneIn(10) {
 		return g.anyLease()
 	}
@@ -59,19 +62,29 @@ func (g Generator) Command() *etcdpb.Command {
 	case n == 0:
 		return &etcdpb.Command{Drop: true}
 	case n < 24:
-		return &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: g.revision()}}
+		return g.Compact()
 	case n < 52:
-		return &etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: g.anyLease(), TTL: pick[int64](g, 0, 2, 2, 2, 2, 3, 3, 9e9, 9e9+1)}}
+		return g.Grant()
 	case n < 60:
-		return &etcdpb.Command{Revoke: &etcdpb.LeaseRequest{ID: g.lease()}}
+		return &etcdpb.Command{Revoke: &etcdpb.LeaseRequest{ID: g.Lease()}}
 	case n < 76:
-		return &etcdpb.Command{Renew: []uint64{uint64(g.lease()), uint64(g.lease())}[g.Rand.IntN(2):]}
+		return &etcdpb.Command{Renew: []uint64{uint64(g.Lease()), uint64(g.Lease())}[g.Rand.IntN(2):]}
 	case n < 200:
-		return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: g.put()}}
+		return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: g.Put()}}
 	case n < 230:
-		return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: g.delete()}}
+		return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: g.Delete()}}
 	}
-	return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: g.txn(2, true)}}
+	return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: g.Txn(2, true)}}
+}
+
+// Compact returns a compaction.
+func (g Generator) Compact() *etcdpb.Command {
+	return &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: g.revision()}}
+}
+
+// Grant returns the grant of a lease with an ID.
+func (g Generator) Grant() *etcdpb.Command {
+	return &etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: g.anyLease(), TTL: pick[int64](g, 0, 2, 2, 2, 2, 3, 3, 9e9, 9e9+1)}}
 }
 
 // Settings returns a command that changes the quota, the retention time, or both. The keys alone
@@ -86,13 +99,13 @@ func (g Generator) Settings() *etcdpb.Command {
 func (g Generator) Query() *etcdpb.Query {
 	switch g.Rand.IntN(10) {
 	case 0:
-		return &etcdpb.Query{Txn: g.txn(1, false)}
+		return &etcdpb.Query{Txn: g.Txn(1, false)}
 	case 1:
-		return &etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: g.lease(), Keys: g.oneIn(2)}}
+		return &etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: g.Lease(), Keys: g.oneIn(2)}}
 	case 2:
 		return &etcdpb.Query{Leases: true}
 	}
-	return &etcdpb.Query{Page: g.read(), PageSize: pick[uint32](g, 0, 1, 2, 3)}
+	return &etcdpb.Query{Page: g.Range(), PageSize: pick[uint32](g, 0, 1, 2, 3)}
 }
 
 // Count returns a query for a range that counts more keys than it returns.
@@ -104,28 +117,52 @@ func (g Generator) Count() *etcdpb.Query {
 	return &etcdpb.Query{Page: req, PageSize: pick[uint32](g, 0, 0, 2, 5)}
 }
 
+// values has the values for the fields of requests.
+func (g Generator) values() fields.Values {
+	rarely := func(n int) func() any { return func() any { return g.oneIn(n) } }
+	filter := func() any {
+		if g.oneIn(12) {
+			return g.revision()
+		}
+		return int64(0)
+	}
+	return fields.Values{
+		"key":       func() any { return g.key() },
+		"range_end": func() any { return g.rangeEnd() },
+		"value":     func() any { return g.value() },
+		"lease":     func() any { return pick(g, 0, g.Lease()) },
+		"limit":     func() any { return pick[int64](g, 0, 0, -1, 1, 2, 3) },
+		"revision":  func() any { return pick(g, 0, 0, 0, 0, -1, g.revision(), g.revision(), g.revision()) },
+		"start_revision": func() any {
+			return pick(g, 0, 0, g.revision(), g.revision(), g.Model.FirstWatchable(), g.Model.Revision()+1+g.Rand.Int64N(5))
+		},
+		"watch_id":  func() any { return int64(0) },
+		"keys_only": rarely(5), "count_only": rarely(10), "ignore_value": rarely(15), "ignore_lease": rarely(15),
+		"min_mod_revision": filter, "max_mod_revision": filter, "min_create_revision": filter, "max_create_revision": filter,
+	}
+}
+
 // Watch returns a valid request for a watch without an ID.
 func (g Generator) Watch() *etcdpb.WatchCreateRequest {
-	req := &etcdpb.WatchCreateRequest{
-		StartRevision:  pick(g, 0, 0, g.revision(), g.revision(), g.Model.FirstWatchable(), g.Model.Revision()+1+g.Rand.Int64N(5)),
-		ProgressNotify: g.oneIn(2), PrevKv: g.oneIn(2), Fragment: g.oneIn(2),
-	}
-	if req.Key, req.RangeEnd = g.span(); len(req.RangeEnd) > 0 && !selects(req.Key, req.RangeEnd, req.Key) {
+	req := fields.Fill(&etcdpb.WatchCreateRequest{}, g.Rand, g.values())
+	g.mayTakeAll(&req.Key, &req.RangeEnd)
+	if len(req.RangeEnd) > 0 && !selects(req.Key, req.RangeEnd, req.Key) {
 		req.RangeEnd = []byte{0}
 	}
-	if g.oneIn(4) {
-		req.Filters = append(req.Filters, etcdpb.WatchCreateRequest_FilterType(g.Rand.IntN(2)))
+	if !g.oneIn(3) {
+		req.Filters = nil
 	}
 	return req
 }
 
-func (g Generator) put() *etcdpb.PutRequest {
-	req := &etcdpb.PutRequest{Key: g.key(), PrevKv: g.oneIn(3), IgnoreValue: g.oneIn(15), IgnoreLease: g.oneIn(15)}
-	if !req.IgnoreValue || g.oneIn(10) {
-		req.Value = g.value()
+// Put returns a put.
+func (g Generator) Put() *etcdpb.PutRequest {
+	req := fields.Fill(&etcdpb.PutRequest{}, g.Rand, g.values())
+	if req.IgnoreValue && !g.oneIn(10) {
+		req.Value = nil
 	}
-	if g.oneIn(2) && (!req.IgnoreLease || g.oneIn(10)) {
-		req.Lease = g.lease()
+	if req.IgnoreLease && !g.oneIn(10) {
+		req.Lease = 0
 	}
 	if g.oneIn(200) {
 		req.Key = nil
@@ -133,25 +170,19 @@ func (g Generator) put() *etcdpb.PutRequest {
 	return req
 }
 
-func (g Generator) delete() *etcdpb.DeleteRangeRequest {
-	req := &etcdpb.DeleteRangeRequest{PrevKv: g.oneIn(2)}
-	req.Key, req.RangeEnd = g.span()
+// Delete returns a deletion.
+func (g Generator) Delete() *etcdpb.DeleteRangeRequest {
+	req := fields.Fill(&etcdpb.DeleteRangeRequest{}, g.Rand, g.values())
+	g.mayTakeAll(&req.Key, &req.RangeEnd)
 	return req
 }
 
-func (g Generator) read() *etcdpb.RangeRequest {
-	req := &etcdpb.RangeRequest{
-		Revision: pick(g, 0, 0, 0, 0, -1, g.revision(), g.revision(), g.revision()), Limit: pick[int64](g, 0, 0, -1, 1, 2, 3),
-		KeysOnly: g.oneIn(5), CountOnly: g.oneIn(10),
-	}
-	req.Key, req.RangeEnd = g.span()
+// Range returns a valid range.
+func (g Generator) Range() *etcdpb.RangeRequest {
+	req := fields.Fill(&etcdpb.RangeRequest{}, g.Rand, g.values())
+	g.mayTakeAll(&req.Key, &req.RangeEnd)
 	if g.oneIn(2) {
-		req.SortOrder, req.SortTarget = etcdpb.RangeRequest_SortOrder(g.Rand.IntN(3)), etcdpb.RangeRequest_SortTarget(g.Rand.IntN(5))
-	}
-	for _, filter := range []*int64{&req.MinModRevision, &req.MaxModRevision, &req.MinCreateRevision, &req.MaxCreateRevision} {
-		if g.oneIn(12) {
-			*filter = g.revision()
-		}
+		req.SortOrder, req.SortTarget = etcdpb.RangeRequest_NONE, etcdpb.RangeRequest_KEY
 	}
 	return req
 }
@@ -159,7 +190,8 @@ func (g Generator) read() *etcdpb.RangeRequest {
 // compare returns a comparison, usually with what its first key has now.
 func (g Generator) compare() *etcdpb.Compare {
 	c := &etcdpb.Compare{Target: etcdpb.Compare_CompareTarget(g.Rand.IntN(5)), Result: etcdpb.Compare_CompareResult(max(0, g.Rand.IntN(6)-2))}
-	c.Key, c.RangeEnd = g.span()
+	c.Key, c.RangeEnd = g.key(), g.rangeEnd()
+	g.mayTakeAll(&c.Key, &c.RangeEnd)
 	kv := g.Model.newest().keys[string(pick(g, c.Key, c.Key, g.key()))]
 	switch c.Target {
 	case etcdpb.Compare_VERSION:
@@ -176,8 +208,8 @@ func (g Generator) compare() *etcdpb.Compare {
 	return c
 }
 
-// txn returns a transaction with at most depth levels of nested ones.
-func (g Generator) txn(depth int, writes bool) *etcdpb.TxnRequest {
+// Txn returns a transaction with at most depth levels of nested ones.
+func (g Generator) Txn(depth int, writes bool) *etcdpb.TxnRequest {
 	req := &etcdpb.TxnRequest{}
 	for range g.Rand.IntN(3) {
 		req.Compare = append(req.Compare, g.compare())
@@ -208,11 +240,11 @@ func (g Generator) op(depth int, writes bool) *etcdpb.RequestOp {
 	case g.oneIn(500):
 		return pick(g, &etcdpb.RequestOp{}, &etcdpb.RequestOp{RequestRange: &etcdpb.RangeRequest{Key: g.key(), SortOrder: 3}})
 	case n == 0 && depth > 0:
-		return &etcdpb.RequestOp{RequestTxn: g.txn(depth-1, writes)}
+		return &etcdpb.RequestOp{RequestTxn: g.Txn(depth-1, writes)}
 	case n < 3 || !writes:
-		return &etcdpb.RequestOp{RequestRange: g.read()}
+		return &etcdpb.RequestOp{RequestRange: g.Range()}
 	case n < 5:
-		return &etcdpb.RequestOp{RequestDeleteRange: g.delete()}
+		return &etcdpb.RequestOp{RequestDeleteRange: g.Delete()}
 	}
-	return &etcdpb.RequestOp{RequestPut: g.put()}
+	return &etcdpb.RequestOp{RequestPut: g.Put()}
 }

@@ -96,6 +96,9 @@ func (m *Model) FirstWatchable() int64 {
 	return max(m.compacted, 0)
 }
 
+// Key returns a key as it is now, or nil.
+func (m *Model) Key(key []byte) *etcdpb.KeyValue { return m.newest().keys[string(key)] }
+
 // Leases returns the IDs of the leases, in the order in which they expire.
 func (m *Model) Leases() []int64 {
 	return slices.SortedFunc(maps.Keys(m.leases), func(a, b int64) int {
@@ -281,15 +284,28 @@ func (m *Model) Records(revision int64) []*etcdpb.Record {
 // Replace executes a whole load of what Records has returned, from feature level 9 on.
 func (m *Model) Replace(records []*etcdpb.Record) {
 	m.Apply(&etcdpb.Command{Drop: true})
-	first := max(m.Revision(), records[0].Revision)
-	keys := map[string]*etcdpb.KeyValue{}
-	m.history = []revision{{keys: keys, written: m.now}}
-	m.StartAt(first)
-	for _, r := range records[1:] {
-		if r.Lease != nil {
+	m.Load(max(m.Revision(), records[0].Revision), records)
+}
+
+// Load gives the keyspace the keys and leases of a file, and nothing else, at a revision. If that
+// is the last revision of the file, its changes can be watched.
+func (m *Model) Load(first int64, records []*etcdpb.Record) {
+	loaded := revision{keys: map[string]*etcdpb.KeyValue{}, written: m.now}
+	m.leases = map[int64]lease{}
+	for _, r := range records {
+		switch {
+		case r.Lease != nil:
 			m.startTTL(r.Lease.ID, r.Lease.TTL)
-		} else {
-			keys[string(r.Kv.Key)] = r.Kv
+		case r.Kv != nil:
+			loaded.keys[string(r.Kv.Key)] = r.Kv
+		}
+		switch first {
+		case r.Kv.GetModRevision():
+			loaded.events = append(loaded.events, &etcdpb.Event{Kv: r.Kv})
+		case r.Deleted.GetModRevision():
+			loaded.events = append(loaded.events, &etcdpb.Event{Type: etcdpb.Event_DELETE, Kv: r.Deleted})
 		}
 	}
+	m.history = []revision{loaded}
+	m.StartAt(first)
 }

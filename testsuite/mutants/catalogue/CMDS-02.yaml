@@ -4,8 +4,8 @@ id: CMDS-02
 title: a pipelined command on several keys waits for only one earlier command
 origin: external
 source: "twitter/twemproxy#353"
-testbed: in-process
-oracles: [redis]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: schedule.add

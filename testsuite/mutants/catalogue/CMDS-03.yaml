@@ -4,9 +4,8 @@ id: CMDS-03
 title: EXEC succeeds although a watched key has expired or was deleted
 origin: external
 source: "redis/redis#7918"
-testbed: in-process
-oracles: [redis]
-plan: CMDS-02
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: transaction.runTxn

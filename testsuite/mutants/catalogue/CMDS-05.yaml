@@ -5,8 +5,8 @@ id: CMDS-05
 title: a finished command removes a later command from the order of its key
 origin: external
 source: "twitter/twemproxy#193"
-testbed: in-process
-oracles: [redis/script]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: schedule.forget

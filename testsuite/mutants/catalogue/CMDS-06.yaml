@@ -5,8 +5,8 @@ id: CMDS-06
 title: a repeated SCAN cursor continues after the page whose reply was lost
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [redis-dialog, ledger]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: cursors.find

@@ -3,8 +3,8 @@ id: CMDS-11
 title: a script that exceeds a limit keeps its earlier writes
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [hot-keys, redis/script]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: scriptRun.execute

@@ -3,9 +3,8 @@ id: CMDS-12
 title: EVALSHA_RO may write
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [redis/script]
-plan: CMDS-11
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: conn.parseEval

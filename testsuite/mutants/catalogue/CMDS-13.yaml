@@ -3,8 +3,8 @@ id: CMDS-13
 title: an increment in a script or an optimistic transaction clears the TTL
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [redis]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: step

@@ -3,8 +3,8 @@ id: CMDS-14
 title: RENAMENX and COPY overwrite an empty value
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [redis]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/redis
     func: copyKey

@@ -3,8 +3,8 @@ id: KEYSPACE-23
 title: a deletion through etcd's API does not return the previous values
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [etcd]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/etcd
     func: call.deleteRange

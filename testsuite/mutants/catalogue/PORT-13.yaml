@@ -2,9 +2,8 @@ id: PORT-13
 title: a watch gets the encoded events of the watch before it
 origin: own
 source: "package kv/etcd"
-testbed: in-process
-oracles: [etcd]
-plan: PORT-03
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/etcd
     func: fanOut.repeats

@@ -4,8 +4,8 @@ id: RESTORE-07
 title: a restore brings the keys of locks back
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [restore]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/client/core
     func: Restorer.Put

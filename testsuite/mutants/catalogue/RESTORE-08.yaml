@@ -4,8 +4,8 @@ id: RESTORE-08
 title: a restore detaches keys from their lease
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [leases]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/client/core
     func: RestoreOp

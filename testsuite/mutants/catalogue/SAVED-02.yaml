@@ -3,9 +3,8 @@ id: SAVED-02
 title: a page of a backup continues after the same key in the next keyspace
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [restore, liveness]
-plan: PORT-03
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/keyspace
     func: Export

@@ -3,8 +3,8 @@ id: SAVED-03
 title: a backup omits the TTLs of the leases of keyspaces
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [restore]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/keyspace
     func: exportedRecord

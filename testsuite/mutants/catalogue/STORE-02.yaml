@@ -3,9 +3,8 @@ id: STORE-02
 title: Store ignores keep_ttl in an increment
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [store]
-plan: RESTORE-08
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/grpcio/store
     func: operationItem

@@ -3,9 +3,8 @@ id: STORE-05
 title: Unlock ignores its fencing token
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [locks]
-plan: RESTORE-08
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/service
     func: Service.Unlock

@@ -3,9 +3,8 @@ id: STORE-08
 title: a reverse list of Store continues in the wrong direction
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [store, scans, ledger, linearizability]
-plan: STORE-01
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/grpcio/store
     func: Service.List

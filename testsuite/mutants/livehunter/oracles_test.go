@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 )
@@ -14,9 +15,9 @@ import (
 func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans, clients.OracleStore,
-		clients.OracleHotKeys, clients.OracleRangeDeletes, inprocess.OracleKeyspace, inprocess.OracleEtcd,
+		clients.OracleHotKeys, clients.OracleRangeDeletes, dialog.Oracle, inprocess.OracleEtcd,
 		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
-		inprocess.OracleLeaks, inprocess.OracleRedisDialog, inprocess.OracleRestart, inprocess.OracleTimer,
-		inprocess.OracleConnections, inprocess.OracleCutOff, inprocess.OracleSpace,
+		inprocess.OracleLeaks, inprocess.OracleRestart, inprocess.OracleTimer,
+		inprocess.OracleConnections, inprocess.OracleCutOff, dialog.OracleWaiting,
 	}, mutants.ShellOracles)
 }

@@ -1,0 +1,71 @@
+package clients
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// dialogDriver holds short dialogs through Redis and Store while the faults are active. Each has
+// keys of its own, so its model predicts every response up to the first unknown outcome.
+type dialogDriver struct{ *Run }
+
+var underFaults = &dialog.Condition{Name: "faults are active", Faults: true}
+
+func (d dialogDriver) start() {
+	const dialogs = 8
+	s := d.stream("dialogs", 0)
+	if s.IntN(2) == 0 {
+		return
+	}
+	offset := plan.Between(s, 0, d.plan.HealAt/dialogs)
+	at := func(i int) time.Duration { return offset + d.plan.HealAt*time.Duration(i)/dialogs }
+	d.schedule(dialogs, at, func(i int) { d.converse(d.stream("dialogs", 1+i)) })
+}
+
+func (dialogDriver) finish(context.Context) error { return nil }
+
+func (d dialogDriver) converse(s *rand.Rand) {
+	a := d.anyActor(s)
+	ctx, cancel := a.context(s)
+	defer cancel()
+	through := &keydialog.Client{DialRedis: func(ctx context.Context, node int) (net.Conn, error) {
+		return d.cfg.DialRedis(ctx, a.number, node+1)
+	}}
+	for node := range d.plan.Nodes {
+		conn, err := a.grpc.conn(node + 1)
+		if err != nil {
+			return
+		}
+		through.Stores = append(through.Stores, storepb.NewStoreClient(conn))
+	}
+	talk := &keydialog.Dialog{
+		Session: &dialog.Session{Recorder: dialogRecorder(d), Rand: s, Condition: underFaults},
+		Client:  through, Keys: keydialog.NewKeys(), Prefix: fmt.Sprintf("dialog/%x/", s.Uint32()),
+	}
+	if s.IntN(3) == 0 {
+		talk.Converse(ctx, 24)
+	} else {
+		talk.RandomPipeline(ctx)
+	}
+	// A partition with a TTL never becomes quiescent. This call may fail like any other.
+	_, _ = callAnyNode(a, s, storepb.StoreClient.DeleteRange, &storepb.DeleteRangeRequest{Prefix: []byte(talk.Prefix)})
+}
+
+// dialogRecorder implements dialog.Recorder.
+type dialogRecorder struct{ *Run }
+
+func (r dialogRecorder) Report(v *verdict.Violation) { r.report(v) }
+
+func (r dialogRecorder) Count(name string, n int64) { r.count(name+" under faults", int(n)) }
+
+// Note does nothing, because faults may keep any call from succeeding.
+func (dialogRecorder) Note(string, bool) {}

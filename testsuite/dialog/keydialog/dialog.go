@@ -1,0 +1,157 @@
+package keydialog
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
+)
+
+// Client is one identity's way to a cluster.
+type Client struct {
+	// Stores has a client of Store for each node, and DialRedis connects to the node with an index.
+	Stores    []storepb.StoreClient
+	DialRedis func(ctx context.Context, node int) (net.Conn, error)
+	Go        *client.Client
+
+	// leases has the leases that the identity has got, including those that have ended.
+	leases []string
+}
+
+// Dialog is the only writer of the keys with a prefix. Its exported fields may be changed between
+// two calls of its methods.
+type Dialog struct {
+	*dialog.Session
+	*Client
+	// Operator is a client that may read all keys. Only Round needs it.
+	Operator storepb.StoreClient
+	Keys     *Keys
+	Prefix   string
+	// Alone is set if the cluster has no other keys, so that calls may use all keys.
+	Alone bool
+
+	// ttls counts the TTLs that have been drawn.
+	ttls int
+	// leaseTTLs has the leases that exist, and queues the queue of each lock.
+	leaseTTLs map[string]time.Duration
+	queues    map[string][]*place
+	// tokens has the last fencing token of each lock.
+	tokens  map[string]uint64
+	mirrors []*mirror
+}
+
+// Round makes each call and sends each command at least once.
+func (d *Dialog) Round(ctx context.Context) {
+	steps := append(d.keySteps(), d.leaseSteps()...)
+	steps = append(steps,
+		dialog.Step{Method: "Store.Watch", Weight: 2, Do: d.watch},
+		dialog.Step{Weight: 1, Do: d.everyCommand},
+		dialog.Step{Weight: 5, Do: d.RandomPipeline},
+		dialog.Step{Weight: 2, Do: d.scanAll},
+		dialog.Step{Weight: 1, Do: d.compute},
+		dialog.Step{Weight: 1, Do: d.burst},
+	)
+	d.Session.Round(ctx, steps, func(ctx context.Context) {
+		d.settleLocks(ctx)
+		if d.OneIn(6) {
+			d.settleMirrors(ctx)
+		}
+	})
+	d.settleMirrors(ctx)
+}
+
+// Converse makes some of the calls on keys that Store and the Go client have.
+func (d *Dialog) Converse(ctx context.Context, calls int) { d.Take(ctx, d.keySteps(), calls) }
+
+// burst starts dozens of dialogs at one instant, each on keys of its own.
+func (d *Dialog) burst(ctx context.Context) {
+	others := make([]*Dialog, dialog.Pick(d.Session, 3, 8, 24))
+	zone := fmt.Sprintf("%s%s/%x/", d.Prefix, dialog.Pick(d.Session, zones...), d.Rand.Uint32())
+	var talking sync.WaitGroup
+	for i := range others {
+		other := &Dialog{Session: d.Fork(), Client: &Client{Stores: d.Stores, DialRedis: d.DialRedis, Go: d.Go}, Keys: NewKeys(), Prefix: fmt.Sprint(zone, i, "/")}
+		others[i] = other
+		talking.Go(func() {
+			if other.OneIn(2) {
+				other.Converse(ctx, 4)
+			} else {
+				other.pipeline(ctx, 6)
+			}
+		})
+	}
+	talking.Wait()
+	d.Count("calls in bursts of dialogs", int64(len(others)))
+	for _, other := range others {
+		if other.Ended() {
+			d.End()
+		}
+		for _, key := range other.Keys.All() {
+			// The other dialog may have drawn the same TTL, but no command compares the two.
+			d.Keys.Put(key, other.Keys.entries[key])
+		}
+	}
+}
+
+// Leave ends the streams and the waiting calls at a node, which may then be stopped.
+func (d *Dialog) Leave(ctx context.Context, node int) {
+	d.leave(ctx, func(at int) bool { return at == node })
+}
+
+// Close ends all streams and waiting calls.
+func (d *Dialog) Close(ctx context.Context) { d.leave(ctx, func(int) bool { return true }) }
+
+func (d *Dialog) leave(ctx context.Context, leaves func(node int) bool) {
+	d.cancelWaiters(ctx, leaves)
+	d.mirrors = slices.DeleteFunc(d.mirrors, func(m *mirror) bool {
+		if leaves(m.node) {
+			m.inbox.Close()
+		}
+		return leaves(m.node)
+	})
+}
+
+// zones are the first letters of keys after the prefix. Grants may differ between them.
+var zones = []string{"a", "b", "c", "d"}
+
+// GrantedPrefixes returns the prefixes for which a restricted client should get random grants.
+func GrantedPrefixes(prefix string) (all []string) {
+	for _, zone := range zones {
+		all = append(all, prefix+zone)
+	}
+	return append(all, lockKeys(prefix+"a"), lockKeys(prefix+"b"))
+}
+
+// key draws one of a few keys. Some begin with others, some have the same tag, and some have a
+// byte that has a meaning in patterns.
+func (d *Dialog) key() string {
+	special := "c" + dialog.Pick(d.Session, "*", "*", "?", "[", "]", "^", "-", `\`)
+	return d.Prefix + dialog.Pick(d.Session, "a", "a", "a\x00", "a\xff", "b", "b", "b{t}", "c{t}", special, "d")
+}
+
+// smallValue is the size up to which a full disk lets a value get a TTL.
+const smallValue = 4 << 10
+
+func (d *Dialog) value() string {
+	// Plans with faults may have small limits, at which the model does not predict the errors.
+	if !d.Condition.Faults && d.OneIn(40) {
+		return strings.Repeat("large", smallValue/4)
+	}
+	return dialog.Pick(d.Session, "", "0", "1", "-7", "42", "007", "1.5", "text", fmt.Sprint(d.Rand.Uint32()), fmt.Sprint(int64(math.MaxInt64)))
+}
+
+// DrawTTL draws a TTL that differs from the thousand before it, so that their order is certain.
+func (d *Dialog) DrawTTL() time.Duration {
+	const distinct = 1000
+	d.ttls++
+	return time.Duration(1+d.Rand.IntN(80)*distinct+d.ttls%distinct) * ttlUnit
+}
+
+func (d *Dialog) anyNode() int { return d.Rand.IntN(len(d.Stores)) }

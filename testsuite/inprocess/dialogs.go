@@ -1,0 +1,233 @@
+package inprocess
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/limit"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/clidialog"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// This file is the second part of a run: a calm cluster, on which the dialogs of all APIs and the
+// real commands take turns under changing conditions.
+
+// unnoticeableLimits are the limits that no client may notice, however small they are.
+var unnoticeableLimits = []limit.Name{
+	limit.SavedBytes, limit.Sweep, limit.LockQueues, limit.LockQueueBytes, limit.JournalBytes, limit.KeyCountBytes,
+	limit.InflightBytes, limit.ReadJobBytes, limit.ApplyBatchEntries, limit.ApplyBatchBytes, limit.HashEvery,
+	limit.WatchHistoryEntries, limit.WatchHistoryBytes, limit.WatchReadBytes, limit.DiskWatches, limit.WatchCredit,
+	limit.TxnForget, limit.PagePairs, limit.PageBytes, limit.RecordPageBytes,
+	limit.LaneOperations, limit.LaneResultBytes, limit.BulkAppendBytes, limit.LogSectionBytes,
+}
+
+// calmVariant returns the variant of a seed without the settings that make calls fail.
+func calmVariant(seed uint64) Variant {
+	v := DrawVariant(seed)
+	s := netsim.NewStream(seed, "inprocess/calm variant")
+	v.TLS = s.IntN(2) == 0
+	v.Tuning.Etcd.SnapshotChunk = plan.Pick(s, 0, 5000, 32<<10)
+	v.ShortRedisTimeout = false
+	v.Tuning.MaxHeld, v.Tuning.Etcd.Memory, v.Tuning.PeerQueues = 0, 0, server.Tuning{}.PeerQueues
+	return v
+}
+
+// calmPlan returns a plan without workloads and faults. In most, some nodes lack some partitions.
+func calmPlan(seed uint64, v *Variant) *plan.Plan {
+	return drawCalmPlan(netsim.NewStream(seed, "inprocess/calm plan"), seed, v.TLS, 1, 2, 2, 3, 3)
+}
+
+func drawCalmPlan(s *rand.Rand, seed uint64, hasUsers bool, sizes ...int) *plan.Plan {
+	p := &plan.Plan{Version: plan.Version, Seed: seed, Nodes: plan.Pick(s, sizes...), Clients: 1, Settings: plan.ServerSettings()}
+	p.Disk.FsyncBase, p.Disk.FsyncJitter = 100*time.Microsecond, plan.Pick(s, 0, time.Millisecond, 4*time.Millisecond)
+	p.Settings.CompactBytes = plan.Pick(s, p.Settings.CompactBytes/16, p.Settings.CompactBytes)
+	if partitions := plan.Pick(s, 0, 1, 2, 3, 5); partitions > 0 || hasUsers {
+		p.Sharding = &plan.Sharding{
+			Partitions: max(partitions, 1), Replicas: plan.Pick(s, 1, p.Nodes), KeyTags: s.IntN(2) == 0, ApplyLanes: 1 + s.IntN(2),
+			ReportEvery: 500 * time.Millisecond, DeadAfter: time.Hour, MaxMoves: 1, QuiesceAfter: plan.Pick(s, 0, time.Second),
+		}
+	}
+	for _, name := range unnoticeableLimits {
+		if s.IntN(3) == 0 {
+			p.Limits = p.Limits.WithDrawn(s, name)
+		}
+	}
+	return p
+}
+
+// conversation is the state of the second part of a run.
+type conversation struct {
+	*Run
+	session *dialog.Session
+	// script draws the episodes. Unlike the draws of the session, these depend on the seed alone.
+	script   *rand.Rand
+	commands *clidialog.Dialog
+	// primary has the data. standby is nil until a backup has been restored into it.
+	primary, standby *site
+	restored         *clidialog.Standby
+	measuresDisks    bool
+}
+
+var (
+	calm          = &dialog.Condition{Name: "all is well"}
+	afterRestore  = &dialog.Condition{Name: "the cluster has been restored"}
+	lowDisks      = &dialog.Condition{Name: "the disks are low", Rejects: dialog.BulkGrowth}
+	criticalDisks = &dialog.Condition{Name: "the disks are full", Rejects: dialog.SmallGrowth}
+	atQuota       = &dialog.Condition{Name: "the keyspace is at its quota", Rejects: dialog.SmallGrowth}
+	afterRestart  = &dialog.Condition{Name: "a node has restarted"}
+	// Each user has a copy of restricted with its own grants.
+	restricted = &dialog.Condition{Name: "the user is restricted"}
+)
+
+// Conditions lists the conditions of the dialogs on a calm cluster.
+var Conditions = []*dialog.Condition{calm, afterRestore, lowDisks, criticalDisks, atQuota, afterRestart, restricted}
+
+func (e *execution) converse() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	e.began, e.abort, e.Net = time.Now(), cancel, memnet.New(e.Variant.Network)
+	e.journal.began, e.journal.echo = e.began, e.options.Echo
+	s := e.Stream("dialogs")
+	link := memnet.Link{Delay: calmLink.Delay, Jitter: plan.Pick(s, calmLink.Jitter, 2*time.Millisecond), Fragment: e.Variant.Fragment}
+	e.Net.SetLinks(func(memnet.Route) memnet.Link { return link })
+	c := &conversation{Run: e.Run, session: &dialog.Session{Recorder: e.Run, Rand: s, Condition: calm}, script: e.Stream("dialogs/script")}
+	// Nodes that measure their disks take much longer to start.
+	c.measuresDisks = c.script.IntN(5) < 2
+	c.primary = c.newSite(ctx, e.Plan)
+	e.Cluster, e.Operator = c.primary.Cluster, c.primary.operator.machine
+	c.commands = &clidialog.Dialog{Session: c.session, Site: c.primary.Site, Dir: e.TempDir()}
+	c.play(ctx)
+	c.primary.close(ctx)
+	if c.standby != nil {
+		c.standby.close(ctx)
+	}
+	cancel()
+	e.virtual = e.Now()
+	e.shutDown()
+}
+
+// play goes through a few episodes. The streams and the waiting calls of one outlast the next.
+func (c *conversation) play(ctx context.Context) {
+	s, p := c.script, c.primary
+	p.addUsers(ctx)
+	for _, name := range dialogKeyspaces {
+		p.Keyspaces[name].Execute(ctx, etcdPut("a", 1))
+	}
+	p.round(ctx, calm)
+	episodes := []func(context.Context){c.runCommands, p.restrict, plan.Pick(s, c.reachQuota, c.restartNode, c.useManyKeys)}
+	if c.measuresDisks {
+		episodes = append(episodes, c.fillDisks)
+	}
+	if s.IntN(2) == 0 {
+		episodes = append(episodes, c.restoreOrUpdate, c.restoreOrUpdate)
+	}
+	for _, i := range s.Perm(len(episodes)) {
+		if !c.session.Ended() {
+			episodes[i](ctx)
+		}
+	}
+	p.Audit(ctx)
+	if c.restored != nil && !c.session.Ended() {
+		c.commands.Update(ctx, c.restored)
+		c.standby.round(ctx, afterRestore)
+		c.standby.restrict(ctx)
+	}
+}
+
+func etcdPut(key string, size int) *etcdpb.Command {
+	return &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte(key), Value: make([]byte, size)}}}
+}
+
+// runCommands runs the commands, with a few calls between them so that each finds other data.
+func (c *conversation) runCommands(ctx context.Context) {
+	c.commands.Round(ctx, c.primary.chat)
+}
+
+// fillDisks lets another program take a part of the reserve on all disks.
+func (c *conversation) fillDisks(ctx context.Context) {
+	condition, free := lowDisks, uint64(lowSpace)
+	if c.script.IntN(2) == 0 {
+		condition, free = criticalDisks, criticalSpace
+	}
+	c.primary.leaveFree(ctx, free)
+	if c.session.OneIn(3) {
+		c.restartAny(ctx)
+		sleep.For(ctx, shortageSettles)
+	}
+	c.primary.round(ctx, condition)
+	if c.session.OneIn(2) {
+		c.session.Condition = condition
+		c.commands.Round(ctx, func(context.Context) {})
+		c.session.Condition = calm
+	}
+	c.primary.leaveFree(ctx, roomyDisk)
+	c.primary.chat(ctx)
+}
+
+// reachQuota gives a keyspace a quota that one of its keys fills.
+func (c *conversation) reachQuota(ctx context.Context) {
+	const quota, ballast = 1 << 10, "ballast"
+	name := dialogKeyspaces[0]
+	k := c.primary.Keyspaces[name]
+	k.Execute(ctx, etcdPut(ballast, quota))
+	c.commands.SetQuota(ctx, name, quota)
+	if c.session.OneIn(3) {
+		c.restartAny(ctx)
+	}
+	k.Ballast, c.session.Condition = []byte(ballast), atQuota
+	k.Round(ctx)
+	k.Ballast, c.session.Condition = nil, calm
+	c.commands.SetQuota(ctx, name, 0)
+	c.primary.chat(ctx)
+}
+
+func (c *conversation) restartNode(ctx context.Context) {
+	c.restartAny(ctx)
+	c.primary.round(ctx, afterRestart)
+}
+
+// restartAny restarts a node. The streams and the waiting calls at the others must not notice.
+func (c *conversation) restartAny(ctx context.Context) {
+	p := c.primary
+	n := dialog.Pick(c.session, p.Nodes...)
+	p.Keys.Leave(ctx, n.Number-1)
+	for _, name := range dialogKeyspaces {
+		p.Keyspaces[name].Leave(ctx, n.Number-1)
+	}
+	dialog.Pick(c.session, n.Stop, n.Kill)()
+	sleep.For(ctx, plan.Between(c.session.Rand, time.Millisecond, time.Second))
+	_ = n.Start() // Start reports its error.
+	p.awaitService(ctx)
+}
+
+func (c *conversation) useManyKeys(ctx context.Context) {
+	c.primary.Keys.Close(ctx)
+	keys := 1300
+	hasTinyPages := c.Plan.Limits[limit.PagePairs]+c.Plan.Limits[limit.PageBytes] > 0 || c.Variant.Tuning.RedisAtOnce > 0
+	if hasTinyPages { // A thousand round trips would exceed dialog.Patience.
+		keys = 130
+	}
+	c.primary.Keys.ManyKeys(ctx, keys)
+}
+
+// restoreOrUpdate restores a backup into a second cluster, or brings that one up to date.
+func (c *conversation) restoreOrUpdate(ctx context.Context) {
+	if c.restored != nil {
+		c.commands.Update(ctx, c.restored)
+		return
+	}
+	c.commands.CreateBackup(ctx)
+	if c.session.Ended() {
+		return
+	}
+	c.standby = c.newSite(ctx, drawCalmPlan(c.session.Rand, c.Plan.Seed, c.Variant.TLS, 1, 1, 2))
+	c.standby.users = c.primary.users
+	c.restored = c.commands.Restore(ctx, c.standby.Site)
+}

@@ -1,0 +1,267 @@
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/embedded"
+	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/clidialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// dialogPrefix begins all keys of the dialogs.
+const dialogPrefix = "k/"
+
+// dialogKeyspaces are the keyspaces of the dialogs. The first one gets most calls.
+var dialogKeyspaces = []string{sequentialKeyspace, crowdedKeyspace}
+
+// site is a calm cluster with its dialogs.
+type site struct {
+	*Cluster
+	*clidialog.Site
+	session  *dialog.Session
+	operator *identity
+	// users are the restricted users, if the cluster is secure.
+	users []restrictedUser
+	// identities has the connections of the operator, and of the users that have taken a turn.
+	identities map[string]*identity
+}
+
+// restrictedUser is a user with its grants for the keys and for the first keyspace.
+type restrictedUser struct {
+	name           string
+	keys, keyspace map[string]dialog.Permission
+}
+
+// identity is a client machine with its connections to all ports of all nodes.
+type identity struct {
+	machine *Client
+	keys    *keydialog.Client
+	ports   map[string]etcdEndpoints
+	closers []func() error
+}
+
+// newSite starts a cluster, and waits until it serves.
+func (c *conversation) newSite(ctx context.Context, p *plan.Plan) *site {
+	s := &site{Cluster: c.NewCluster(fmt.Sprint("calm-", len(c.clusters)+1), p), session: c.session, identities: map[string]*identity{}}
+	c.Logf("%s has %d nodes, the sharding %+v, and the limits %v", s.Name, p.Nodes, p.Sharding, p.Limits)
+	if c.measuresDisks && c.primary == nil {
+		s.Configure = append(s.Configure, func(_ *Node, cfg *server.Config) { cfg.DiskReserve = diskReserve })
+		s.Each(func(n *Node) { n.Disk.ReportUsage(roomyDisk, roomyDisk) })
+	}
+	for _, name := range dialogKeyspaces {
+		s.serveKeyspace(name)
+	}
+	s.Each(func(n *Node) { _ = n.Start() }) // Start reports its error.
+	s.operator = s.connect(ctx, secure.Operator, "operator")
+	s.Site = &clidialog.Site{
+		Machine: embedded.Machine{
+			Dial:        s.operator.machine.Net.Dial,
+			Environment: map[string]string{"HOLDFAST_ENDPOINTS": strings.Join(s.Endpoints(), ","), "HOLDFAST_TLS_DIR": s.operator.machine.TLSDir},
+		},
+		Keys: &keydialog.Dialog{
+			Session: s.session, Client: s.operator.keys, Operator: s.operator.keys.Stores[0], Keys: keydialog.NewKeys(), Prefix: dialogPrefix, Alone: true,
+		},
+		Keyspaces: map[string]*clidialog.Keyspace{}, Disturb: s.disturb,
+	}
+	for _, name := range dialogKeyspaces {
+		d := &etcddialog.Dialog{Session: s.session, Model: etcdmodel.New(0), Ports: s.operator.ports[name], ProgressInterval: progressInterval}
+		s.Keyspaces[name] = &clidialog.Keyspace{Dialog: d}
+	}
+	s.awaitService(ctx)
+	return s
+}
+
+// connect returns the connections of a client, which open with their first call.
+func (s *site) connect(ctx context.Context, role secure.Role, name string) *identity {
+	if known := s.identities[name]; known != nil {
+		return known
+	}
+	id := &identity{machine: s.NewClient(role, name), ports: map[string]etcdEndpoints{}}
+	id.keys = &keydialog.Client{DialRedis: func(ctx context.Context, node int) (net.Conn, error) {
+		return id.machine.Dial(ctx, s.Nodes[node].RedisAddress())
+	}}
+	native, err := dialUnlimited(context.WithoutCancel(ctx), id.machine, "")
+	id.keys.Go, id.closers = native, append(id.closers, native.Close)
+	for _, n := range s.Nodes {
+		conn, failed := id.machine.DialGRPC(n)
+		err = errors.Join(err, failed)
+		id.keys.Stores, id.closers = append(id.keys.Stores, storepb.NewStoreClient(conn)), append(id.closers, conn.Close)
+		for _, keyspace := range dialogKeyspaces {
+			port := dialEtcd(n.keyspaceAddress(keyspace), id.machine.Dial)
+			s.run.drawTransport(&port, n, keyspace)
+			id.ports[keyspace] = append(id.ports[keyspace], port)
+		}
+	}
+	if err != nil {
+		panic(fmt.Sprintf("inprocess: %v", err)) // Nothing has been sent yet.
+	}
+	s.identities[name] = id
+	return id
+}
+
+func (s *site) close(ctx context.Context) {
+	s.Close(ctx)
+	for _, name := range slices.Sorted(maps.Keys(s.identities)) {
+		for _, closeIt := range s.identities[name].closers {
+			_ = closeIt() // Nothing that was sent still matters.
+		}
+		for _, keyspace := range dialogKeyspaces {
+			s.identities[name].ports[keyspace].close()
+		}
+	}
+}
+
+// awaitService waits until every client reaches every partition through every node. From then on,
+// no call may fail.
+func (s *site) awaitService(ctx context.Context) {
+	bounded, cancel := context.WithTimeout(ctx, s.run.RecoveryBound())
+	defer cancel()
+	err := persist(bounded, func(ctx context.Context) (err error) {
+		for _, name := range slices.Sorted(maps.Keys(s.identities)) {
+			for _, n := range s.Nodes {
+				err = errors.Join(err, s.probe(ctx, s.identities[name], n))
+			}
+		}
+		return err
+	})
+	if err != nil && ctx.Err() == nil {
+		s.run.Report(verdict.Violationf(verdict.OracleLiveness, "dialogs", "the cluster does not serve: %v\n%s", err, describe(s.Cluster)))
+	}
+	if err != nil {
+		s.session.End()
+	}
+}
+
+// probe returns an error unless a node serves a client. A denial is a service, and so is the news
+// that a keyspace is being loaded.
+func (s *site) probe(ctx context.Context, id *identity, n *Node) error {
+	if level := n.Status().GetLevel(); uint64(level) < feature.MaxLevel {
+		return fmt.Errorf("%v has feature level %d", n, level)
+	}
+	_, err := id.keys.Stores[n.Number-1].List(ctx, &storepb.ListRequest{CountOnly: true})
+	errs := []error{err}
+	for _, name := range dialogKeyspaces {
+		for _, port := range id.ports[name][n.Number-1 : n.Number] {
+			errs = append(errs, port.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, &etcdpb.Empty{}))
+			port.JSON = true
+			errs = append(errs, port.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, &etcdpb.Empty{}))
+		}
+	}
+	return errors.Join(slices.DeleteFunc(errs, func(err error) bool {
+		return admissionOf(err) == denied || strings.Contains(fmt.Sprint(err), "being imported or restored") || strings.Contains(fmt.Sprint(err), "being restored")
+	})...)
+}
+
+// disturb interrupts a command or stops a node, at a random moment of the next few milliseconds.
+func (s *site) disturb(interrupt func()) (await func(context.Context)) {
+	random := s.session.Rand
+	delay, n := plan.Between(random, 0, plan.Pick[time.Duration](random, 5, 20, 80)*time.Millisecond), plan.Pick(random, s.Nodes...)
+	stop, hit := plan.Pick(random, nil, nil, n.Stop, n.Kill), make(chan struct{})
+	time.AfterFunc(delay, func() {
+		defer close(hit)
+		if stop == nil {
+			interrupt()
+			return
+		}
+		stop()
+		_ = n.Start() // Start reports its error.
+	})
+	return func(ctx context.Context) {
+		<-hit
+		if stop != nil {
+			s.awaitService(ctx)
+		}
+	}
+}
+
+// leaveFree sets the free space of all disks, and waits until all nodes believe it.
+func (s *site) leaveFree(ctx context.Context, bytes uint64) {
+	for _, n := range s.Nodes {
+		n.Disk.ReportUsage(bytes, roomyDisk)
+	}
+	sleep.For(ctx, shortageSettles)
+}
+
+// round lets the dialogs of the keys and of the first keyspace make all their calls.
+func (s *site) round(ctx context.Context, condition *dialog.Condition) {
+	s.session.Condition = condition
+	s.Keys.Round(ctx)
+	s.Keyspaces[dialogKeyspaces[0]].Round(ctx)
+	s.session.Condition = calm
+}
+
+// chat makes a few calls on the keys and on each keyspace.
+func (s *site) chat(ctx context.Context) {
+	s.Keys.Converse(ctx, 5)
+	for _, name := range dialogKeyspaces {
+		s.Keyspaces[name].Converse(ctx, 5)
+	}
+}
+
+// addUsers gives two users random permissions, with the command that an operator would use.
+func (s *site) addUsers(ctx context.Context) {
+	if s.PKI == nil {
+		return
+	}
+	grant := func(name, root string, prefixes ...string) map[string]dialog.Permission {
+		grants := map[string]dialog.Permission{}
+		for i, prefix := range prefixes {
+			// The first prefix covers the others, so it is rare. A user without any grant is a stranger.
+			p := dialog.Pick(s.session, dialog.Read, dialog.Write, dialog.ReadWrite, dialog.ReadWrite)
+			if i == 0 && !s.session.OneIn(3) || i > 1 && s.session.OneIn(5) {
+				continue
+			}
+			grants[prefix] = p
+			args := []string{"access", "user", name, "--prefix", root + prefix, fmt.Sprint("--read=", p&dialog.Read != 0), fmt.Sprint("--write=", p&dialog.Write != 0)}
+			if result := s.Machine.Run(ctx, nil, args...); result.Code != embedded.OK && ctx.Err() == nil {
+				s.session.Violate("command/exit", "holdfast %q exits with %d: %s", args, result.Code, result.Stderr)
+			}
+		}
+		return grants
+	}
+	for _, name := range []string{"first", "second"} {
+		s.users = append(s.users, restrictedUser{
+			name:     name,
+			keys:     grant(name, "", append([]string{dialogPrefix}, keydialog.GrantedPrefixes(dialogPrefix)...)...),
+			keyspace: grant(name, "etcd/"+dialogKeyspaces[0]+"/", "", "a", "b", "c", "d"),
+		})
+	}
+}
+
+// restrict lets each of the users make all calls.
+func (s *site) restrict(ctx context.Context) {
+	for _, u := range s.users {
+		if !s.session.Ended() {
+			s.roundAs(ctx, u)
+		}
+	}
+}
+
+func (s *site) roundAs(ctx context.Context, u restrictedUser) {
+	keyspace := s.Keyspaces[dialogKeyspaces[0]]
+	id := s.connect(ctx, secure.User, u.name)
+	s.Keys.Client, s.session.Condition = id.keys, &dialog.Condition{Name: restricted.Name, Grants: u.keys}
+	s.Keys.Round(ctx)
+	keyspace.Ports, s.session.Condition = id.ports[dialogKeyspaces[0]], &dialog.Condition{Name: restricted.Name, Grants: u.keyspace}
+	keyspace.Round(ctx)
+	s.Keys.Client, keyspace.Ports, s.session.Condition = s.operator.keys, s.operator.ports[dialogKeyspaces[0]], calm
+}
