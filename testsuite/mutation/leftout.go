@@ -17,7 +17,7 @@ var (
 	// reportingTypes are those whose methods and fields only report.
 	reportingTypes = regexp.MustCompile(`log/slog\.|/prometheus\.|/limit\.Observer$|/style\.|\.\w*(Metrics|metrics|Counters|Stats|Logger)$`)
 	// reportingFunctions make an error or a text, or end the program after a failed assertion.
-	reportingFunctions = regexp.MustCompile(`^(panic|fmt\.(Errorf|Sprint\w*)|errors\.New|(\w+\.)*(log|Log|logf|Logf|warn|Warn))$`)
+	reportingFunctions = regexp.MustCompile(`^(panic|fmt\.(Errorf|Sprint\w*)|slog\.\w+|errors\.New|(\w+\.)*(log|Log|logf|Logf|warn|Warn))$`)
 	// textFields hold a sentence for people.
 	textFields = []string{"Message", "message", "Detail", "Hint", "hint", "Use", "Short", "Long", "Example", "why"}
 )

@@ -20,7 +20,7 @@ import (
 
 // cpuSeconds is the CPU time after which a run counts as endless (MTN-4). A slower machine may make
 // the unmodified code exceed it, which is reported, and blames no mutant.
-var cpuSeconds = map[Testbed]int{Simulation: 15, InProcess: 60}
+var cpuSeconds = map[Testbed]int{Simulation: 15, Dialogs: 45, Chaos: 120}
 
 // programs are the testbeds, built with a list of mutants.
 type programs struct {
@@ -37,15 +37,15 @@ func build(ctx context.Context, root, dir string, list []*Mutant) (*programs, er
 		return nil, err
 	}
 	p := &programs{dir: dir, switches: len(list)}
-	if err := compiler.BuildCommand(ctx, subprocess.RunnerPackage, p.path(InProcess)); err != nil {
+	if err := compiler.BuildCommand(ctx, subprocess.RunnerPackage, p.runner()); err != nil {
 		return nil, err
 	}
-	return p, compiler.BuildCommand(ctx, mutants.HunterPackage, p.path(Simulation))
+	return p, compiler.BuildCommand(ctx, mutants.HunterPackage, p.hunter())
 }
 
-func (p *programs) path(testbed Testbed) string {
-	return filepath.Join(p.dir, string(testbed)+".exe") // Windows needs the suffix.
-}
+// Windows needs the suffix of these paths.
+func (p *programs) hunter() string { return filepath.Join(p.dir, "hunter.exe") }
+func (p *programs) runner() string { return filepath.Join(p.dir, "runner.exe") }
 
 // execute is an executor.
 func (p *programs) execute(ctx context.Context, t Trial, on []int) (outcome, error) {
@@ -67,7 +67,7 @@ func (p *programs) execute(ctx context.Context, t Trial, on []int) (outcome, err
 		switches.CPUVariable + "=" + strconv.Itoa(cpuSeconds[t.Testbed]),
 	}
 	runTrial := p.simulate
-	if t.Testbed == InProcess {
+	if t.Testbed != Simulation {
 		runTrial = p.runInProcess
 	}
 	failure, err := runTrial(ctx, t, env)
@@ -104,7 +104,7 @@ func (p *programs) simulate(ctx context.Context, t Trial, env []string) (*Failur
 	if t.Attempt > 0 {
 		task.Plan = task.Draw(t.Seed)
 	}
-	report, err := mutants.RunHunter(ctx, p.path(Simulation), slices.Concat(os.Environ(), env, []string{"GOMAXPROCS=1"}), task)
+	report, err := mutants.RunHunter(ctx, p.hunter(), slices.Concat(os.Environ(), env, []string{"GOMAXPROCS=1"}), task)
 	if err != nil || report.Found == nil {
 		return nil, err
 	}
@@ -112,8 +112,8 @@ func (p *programs) simulate(ctx context.Context, t Trial, env []string) (*Failur
 }
 
 func (p *programs) runInProcess(ctx context.Context, t Trial, env []string) (*Failure, error) {
-	runner := subprocess.Runner{Program: p.path(InProcess), Env: env}
-	result, err := runner.Run(ctx, subprocess.Job{Seed: t.Seed, Schedule: 1 + t.Attempt})
+	runner := subprocess.Runner{Program: p.runner(), Env: env}
+	result, err := runner.Run(ctx, subprocess.Job{Seed: t.Seed, Part: subprocess.Part(t.Testbed), Schedule: 1 + t.Attempt})
 	if err != nil || run.Sound(&result.Verdict) || len(result.Verdict.Violations) == 0 {
 		return nil, err
 	}

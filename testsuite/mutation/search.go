@@ -1,10 +1,13 @@
 package mutation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/holdfastdb/holdfast/testsuite/subprocess"
 )
 
 // Testbed is a kind of randomized run.
@@ -13,8 +16,13 @@ type Testbed string
 // The testbeds whose runs repeat exactly.
 const (
 	Simulation Testbed = "simulated"
-	InProcess  Testbed = "in-process"
+	// Dialogs and Chaos are the two parts of an in-process run.
+	Dialogs = Testbed(subprocess.OnlyDialogs)
+	Chaos   = Testbed(subprocess.OnlyChaos)
 )
+
+// Testbeds lists the testbeds, with the cheapest first.
+var Testbeds = []Testbed{Simulation, Dialogs, Chaos}
 
 // Trial is one randomized run.
 type Trial struct {
@@ -90,8 +98,8 @@ type outcome struct {
 type executor func(ctx context.Context, t Trial, on []int) (outcome, error)
 
 const (
-	// firstGroupSize suits the first trials, in which most mutants fail.
-	firstGroupSize = 4
+	// firstGroupSize suits the first trials, in which many mutants fail.
+	firstGroupSize = 16
 	// maxAttempts is the number of courses in which a failure is looked for again. Each mutant that
 	// is switched off can change the course, and with it the luck that the failure needed.
 	maxAttempts = 3
@@ -115,7 +123,10 @@ type search struct {
 }
 
 func newSearch(mutants []*Mutant, execute executor, found func(*Result)) *search {
-	s := &search{execute: execute, found: found, groupSize: map[Testbed]int{Simulation: firstGroupSize, InProcess: firstGroupSize}}
+	s := &search{execute: execute, found: found, groupSize: map[Testbed]int{}}
+	for _, testbed := range Testbeds {
+		s.groupSize[testbed] = firstGroupSize
+	}
 	for _, m := range mutants {
 		s.report.Results = append(s.report.Results, &Result{Mutant: m})
 	}
@@ -234,7 +245,7 @@ func (s *search) explain(ctx context.Context, t Trial, failed outcome) (settled 
 // that have passed on the way.
 func (s *search) bisect(ctx context.Context, t Trial, failed *outcome) (passed []int, err error) {
 	for suspects := failed.reached; len(failed.reached) > 1 && len(suspects) > 0; {
-		half := suspects[:(len(suspects)+1)/2]
+		half := s.likelierHalf(suspects)
 		result, err := s.run(ctx, t, half)
 		if err != nil {
 			return nil, err
@@ -246,6 +257,26 @@ func (s *search) bisect(ctx context.Context, t Trial, failed *outcome) (passed [
 		}
 	}
 	return passed, nil
+}
+
+// likelierHalf sorts the suspects, and returns the first ones, which together are about as likely
+// to be the cause as the others. A mutant is the less likely the more runs it has passed. Of
+// equally likely ones, the last to have been reached comes first.
+func (s *search) likelierHalf(suspects []int) []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	weight := func(number int) float64 { return 1 / float64(1+s.report.Results[number].Unnoticed) }
+	slices.Reverse(suspects)
+	slices.SortStableFunc(suspects, func(a, b int) int { return cmp.Compare(weight(b), weight(a)) })
+	var rest, taken float64
+	for _, number := range suspects {
+		rest += weight(number)
+	}
+	size := 0
+	for ; size == 0 || size < len(suspects)-1 && taken+weight(suspects[size]) <= rest; size++ {
+		taken, rest = taken+weight(suspects[size]), rest-weight(suspects[size])
+	}
+	return suspects[:size]
 }
 
 // blame records a failure in which at most one mutant has had an effect (MTN-1). It reports whether

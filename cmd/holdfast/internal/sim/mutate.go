@@ -23,11 +23,11 @@ var mutatedByDefault = []string{
 }
 
 type mutateOptions struct {
-	root, since                string
-	only                       []string
-	sample, workers            int
-	from, simulated, inProcess uint64
-	list                       bool
+	root, since                     string
+	only                            []string
+	sample, workers                 int
+	from, simulated, dialogs, chaos uint64
+	list                            bool
 }
 
 func mutateCommand(streams *style.Streams) *cobra.Command {
@@ -42,7 +42,7 @@ func mutateCommand(streams *style.Streams) *cobra.Command {
 			"A survivor was never reached if no run had an input for which it differs from the original, and was not noticed\n" +
 			"otherwise. Survivors do not make the command fail, because some change nothing that anybody could observe. It fails\n" +
 			"if a seed fails without any mutant.",
-		Example: "  holdfast sim mutate --from 1000\n  holdfast sim mutate ./raft/... --in-process-seeds 0\n" +
+		Example: "  holdfast sim mutate --from 1000\n  holdfast sim mutate ./raft/... --dialog-seeds 0 --chaos-seeds 0\n" +
 			"  holdfast sim mutate --since main --sample 20",
 		Args: exit.Args(0, -1),
 		RunE: func(c *cobra.Command, packages []string) error {
@@ -57,8 +57,9 @@ func mutateCommand(streams *style.Streams) *cobra.Command {
 	}
 	c.Flags().IntVar(&o.sample, "sample", 200, "number of mutants")
 	c.Flags().Uint64Var(&o.from, "from", 1, "first seed, which also selects the sample")
-	c.Flags().Uint64Var(&o.simulated, "seeds", 1000, "number of simulated seeds")
-	c.Flags().Uint64Var(&o.inProcess, "in-process-seeds", 100, "number of in-process seeds")
+	c.Flags().Uint64Var(&o.simulated, "seeds", 600, "number of simulated seeds")
+	c.Flags().Uint64Var(&o.dialogs, "dialog-seeds", 40, "number of in-process seeds of which the dialogs are run")
+	c.Flags().Uint64Var(&o.chaos, "chaos-seeds", 24, "number of in-process seeds of which the plan with its faults is run")
 	c.Flags().StringVar(&o.since, "since", "", "mutate only the lines that have changed since this commit")
 	c.Flags().StringSliceVar(&o.only, "only", nil, "comma-separated IDs of the mutants to run instead of a sample")
 	c.Flags().BoolVar(&o.list, "list", false, "list the mutants without running them")
@@ -79,8 +80,10 @@ func (o *mutateOptions) run(c *cobra.Command, streams *style.Streams, packages [
 	if o.list || len(mutants) == 0 {
 		return listGenerated(c, streams, mutants)
 	}
+	seeds := map[mutation.Testbed]uint64{mutation.Simulation: o.simulated, mutation.Dialogs: o.dialogs, mutation.Chaos: o.chaos}
 	report, err := mutation.Measure(c.Context(), root, mutants, mutation.Options{
-		From: o.from, Seeds: map[mutation.Testbed]uint64{mutation.Simulation: o.simulated, mutation.InProcess: o.inProcess}, Workers: o.workers,
+		From: o.from, Seeds: seeds, Workers: o.workers,
+		Begin: func(t mutation.Testbed) { streams.Talk("running %d seeds: %s", seeds[t], t) },
 		Found: func(r *mutation.Result) {
 			streams.Talk("%-13s %v (%v: %s)", r.Status(), r.Mutant, r.Found.Trial, r.Found.Fingerprint)
 		},
