@@ -4,8 +4,8 @@ id: RESTORE-08
 title: a restore detaches keys from their lease
 origin: own
 source: no system in particular
-testbed: dialogs
-oracles: [dialog, waiting]
+testbed: in-process
+oracles: [leases]
 edits:
   - package: kv/client/core
     func: RestoreOp

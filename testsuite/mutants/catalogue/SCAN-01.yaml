@@ -4,8 +4,8 @@ id: SCAN-01
 title: a scan ends at the first empty page although more pages follow
 origin: external
 source: "supabase/storage#951"
-testbed: dialogs
-oracles: [dialog, waiting]
+testbed: in-process
+oracles: [ledger, restart]
 edits:
   - package: kv/client
     func: Client.Scan
