@@ -189,6 +189,9 @@ func (c *spaceCheck) keyspaceGrowth() health.Growth {
 // growthOf classifies the operations of one partition. A small write needs a ration for rationed
 // bytes.
 func growthOf(ops []kvop.Op) (growth health.Growth, rationed int) {
+	if probesLease(ops) {
+		return health.NoGrowth, 0
+	}
 	for i := range ops {
 		op := &ops[i]
 		size := len(op.Key) + len(op.Value)
@@ -198,8 +201,6 @@ func growthOf(ops []kvop.Op) (growth health.Growth, rationed int) {
 			return health.BulkGrowth, 0
 		case kvop.IsLeaseRecord(op.Key):
 			// Renewals and revocations write these, and the number of leases is bounded.
-		case endsByDeleting(ops, op.Key):
-			// This is how a waiter for a lock finds out whether the holder's lease exists.
 		case kvop.IsLockKey(op.Key):
 			growth = health.SmallGrowth
 		case op.Kind == kvop.LeasedPut && op.Cond != kvop.CondNone:
@@ -213,9 +214,11 @@ func growthOf(ops []kvop.Op) (growth health.Growth, rationed int) {
 	return growth, rationed
 }
 
-// endsByDeleting reports whether the last operation deletes a key, so that nothing remains of a
-// value that an earlier one has written.
-func endsByDeleting(ops []kvop.Op, key []byte) bool {
-	last := &ops[len(ops)-1]
-	return last.Kind == kvop.Delete && bytes.Equal(last.Key, key)
+// probesLease reports whether the operations only put a small key with a lease, and delete it
+// again. That is how a waiter for a lock finds out whether the holder's lease exists.
+func probesLease(ops []kvop.Op) bool {
+	if len(ops) == 0 || ops[0].Kind != kvop.LeasedPut || ops[0].Lease == 0 || ops[len(ops)-1].Kind != kvop.Delete {
+		return false
+	}
+	return !slices.ContainsFunc(ops, func(op kvop.Op) bool { return !bytes.Equal(op.Key, ops[0].Key) || len(op.Value) > lockBytes })
 }

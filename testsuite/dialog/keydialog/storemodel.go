@@ -1,6 +1,7 @@
 package keydialog
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"time"
@@ -19,8 +20,6 @@ type prediction struct {
 	dialog.Demand
 	// keys is the model after the call.
 	keys *Keys
-	// stored has the keys that the call has put or incremented.
-	stored []string
 	// errors has the codes with which the call must fail, if there are any. tolerated has those with
 	// which it may.
 	errors, tolerated []codes.Code
@@ -78,7 +77,9 @@ func (p *prediction) txn(in *storepb.TxnRequest, got *storepb.TxnResponse) *stor
 		out.Results = append(out.Results, p.operation(op, real, in.Operations[i+1:]))
 	}
 	if holds {
-		p.allowForDeletions()
+		if mayProbeLease(in.Operations) {
+			p.Grows = dialog.NoGrowth
+		}
 		return out
 	}
 	// It is not specified whether a false condition or an operation that is impossible is reported.
@@ -88,15 +89,13 @@ func (p *prediction) txn(in *storepb.TxnRequest, got *storepb.TxnResponse) *stor
 	return &storepb.TxnResponse{}
 }
 
-// allowForDeletions lets a node accept the puts of keys that no longer exist at the end.
-func (p *prediction) allowForDeletions() {
-	remains := func(key string) bool {
-		_, found := p.keys.Get(key)
-		return found
-	}
-	if len(p.stored) > 0 && !slices.ContainsFunc(p.stored, remains) {
-		p.Grows = dialog.NoGrowth
-	}
+// mayProbeLease reports whether operations put a key with a lease, and delete it again. That needs
+// no space if they do nothing else in its partition.
+func mayProbeLease(ops []*storepb.Operation) bool {
+	return slices.ContainsFunc(ops, func(put *storepb.Operation) bool {
+		deletes := func(op *storepb.Operation) bool { return op.GetDelete() != nil && bytes.Equal(keyOf(op), keyOf(put)) }
+		return put.GetPut().GetLease() != "" && slices.ContainsFunc(ops, deletes)
+	})
 }
 
 func (p *prediction) holds(c *storepb.Condition) bool {
@@ -187,7 +186,6 @@ func (p *prediction) store(key string, e Entry, keepTTL bool) {
 		e.TTL, e.Lease = old.TTL, old.Lease
 	}
 	p.keys.Put(key, e)
-	p.stored = append(p.stored, key)
 	p.Grows, p.MayGrow = dialog.BulkGrowth, dialog.BulkGrowth
 }
 

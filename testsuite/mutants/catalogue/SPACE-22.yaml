@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/node/front
     func: growthOf
-    old: 'case endsByDeleting(ops, op.Key):'
-    new: 'case false:'
+    old: 'if probesLease(ops) {'
+    new: 'if false {'
