@@ -3,6 +3,7 @@ package dialog
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -128,7 +129,7 @@ const fieldPrefix, conditionInfix = "the field ", " when "
 // Occasion returns the name under which a Recorder notes the calls of a method under a condition.
 func Occasion(method string, c *Condition) string { return method + conditionInfix + c.Name }
 
-// IsOccasion reports whether a name is that of a field, or of a method under a condition.
+// IsOccasion reports whether a name stands for a field, or for a method under a condition.
 func IsOccasion(name string) bool {
 	return strings.HasPrefix(name, fieldPrefix) || strings.Contains(name, conditionInfix)
 }
@@ -214,6 +215,23 @@ func Receive[M any](cancel context.CancelFunc, next func(*M) error) *Inbox[M] {
 		}
 	}()
 	return in
+}
+
+// ReceiveOne is like Receive for a unary call. The inbox gets its response, and then io.EOF.
+func ReceiveOne[M any, P interface {
+	*M
+	proto.Message
+}](cancel context.CancelFunc, call func() (P, error)) *Inbox[M] {
+	called := false
+	return Receive(cancel, func(into *M) error {
+		if called {
+			return io.EOF
+		}
+		called = true
+		response, err := call()
+		proto.Merge(P(into), response)
+		return err
+	})
 }
 
 // Take returns the messages that have arrived since the last call, and the error with which the

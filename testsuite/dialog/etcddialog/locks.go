@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"google.golang.org/grpc/codes"
@@ -189,26 +188,12 @@ func (w *waiter) contend(ctx context.Context, req proto.Message, put *etcdpb.Put
 	var port etcdtest.Client
 	w.at, port = w.anyPort(w.method)
 	waiting, cancel := context.WithCancel(ctx)
-	w.inbox = dialog.Receive(cancel, once(func() (*etcdpb.LeaderKey, error) { return send(waiting, port) }))
+	w.inbox = dialog.ReceiveOne(cancel, func() (*etcdpb.LeaderKey, error) { return send(waiting, port) })
 	w.Logf("%s {%v} begins at server %d", w.method.Name, req, w.at+1)
 	w.Checked(name(w.method), req)
 	w.own = after.Key(put.Key)
 	w.followers = append(w.followers, w)
 	w.awaitState(ctx, after)
-}
-
-// once returns a function for an inbox, which receives the result of a call and then ends.
-func once(call func() (*etcdpb.LeaderKey, error)) func(*etcdpb.LeaderKey) error {
-	called := false
-	return func(into *etcdpb.LeaderKey) error {
-		if called {
-			return io.EOF
-		}
-		called = true
-		key, err := call()
-		proto.Merge(into, key)
-		return err
-	}
 }
 
 // awaitState waits until the server has made a change by itself, which leads to the given state.

@@ -22,8 +22,9 @@ type watchStream struct {
 	*Dialog
 	at    int
 	inbox *dialog.Inbox[etcdpb.WatchResponse]
-	// send is nil if the stream takes no more requests. condition is that of its client.
-	send      func(any) error
+	// send is nil if the stream takes no more requests.
+	send func(any) error
+	// condition is the condition under which the stream was opened.
 	condition *dialog.Condition
 	// creating has the requests for watches that have no response yet, oldest first.
 	creating []*watch

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -199,16 +198,8 @@ func (d *Dialog) lock(ctx context.Context) {
 func (d *Dialog) awaitLock(ctx context.Context, in *storepb.LockRequest) {
 	waiting, cancel := context.WithCancel(ctx)
 	p := &place{request: in, node: d.anyNode()}
-	store, called := d.Stores[p.node], false
-	p.waiting = dialog.Receive(cancel, func(into *storepb.LockResponse) error {
-		if called {
-			return io.EOF
-		}
-		called = true
-		out, err := store.Lock(waiting, in)
-		proto.Merge(into, out)
-		return err
-	})
+	store := d.Stores[p.node]
+	p.waiting = dialog.ReceiveOne(cancel, func() (*storepb.LockResponse, error) { return store.Lock(waiting, in) })
 	d.Logf("Store.Lock {%v} begins to wait at node %d", in, p.node+1)
 	d.queues[in.Name] = append(d.queues[in.Name], p)
 	d.awaitQueue(ctx, in.Name)
