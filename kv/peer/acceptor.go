@@ -46,7 +46,7 @@ func (a *acceptor) start(loop Loop, receive func(from env.NodeID, payload []byte
 }
 
 // serve exchanges Hellos on a stream, and then delivers its messages. See Transport.Serve.
-func (a *acceptor) serve(stream kvpb.Peer_ConnectServer, authorize func(node uint64) error, accepted func()) error {
+func (a *acceptor) serve(stream kvpb.Peer_ConnectServer, authorize func(node uint64) error, accepted, interrupt func()) error {
 	select {
 	case <-a.started:
 	case <-stream.Context().Done():
@@ -58,7 +58,7 @@ func (a *acceptor) serve(stream kvpb.Peer_ConnectServer, authorize func(node uin
 	}
 	h := first.GetHello()
 	from, channel := env.NodeID(h.GetFrom()), env.Channel(h.GetChannel())
-	release, rejection := a.accept(stream.Context(), h, authorize)
+	release, rejection := a.accept(stream.Context(), h, authorize, interrupt)
 	if rejection == nil {
 		defer release()
 	}
@@ -82,7 +82,7 @@ func (a *acceptor) serve(stream kvpb.Peer_ConnectServer, authorize func(node uin
 
 // accept decides whether the sender of a Hello is the peer that it claims to be. It waits for a
 // while if the obstacle may be temporary. The caller calls release when the stream ends.
-func (a *acceptor) accept(ctx context.Context, h *kvpb.Hello, authorize func(node uint64) error) (release func(), err error) {
+func (a *acceptor) accept(ctx context.Context, h *kvpb.Hello, authorize func(node uint64) error, interrupt func()) (release func(), err error) {
 	if err := authorize(h.GetFrom()); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (a *acceptor) accept(ctx context.Context, h *kvpb.Hello, authorize func(nod
 		return nil, err
 	}
 	for begin := time.Now(); ; {
-		release, err := a.verifier.accept(h, "")
+		release, err := a.verifier.accept(h, "", interrupt)
 		if _, retry := errors.AsType[notYetError](err); !retry || time.Since(begin) >= a.cfg.acceptTimeout || !sleep.For(ctx, acceptPoll) {
 			return release, err
 		}

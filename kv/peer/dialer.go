@@ -238,7 +238,7 @@ func (d *dialer) handshake(r *remote, channel env.Channel, stream kvpb.Peer_Conn
 		reason := fmt.Sprintf("the process at %s is node %d of cluster %016x with protocol %d", r.lastAddress(), h.From, h.Cluster, h.Protocol)
 		return nil, &rejectedError{reason: reason}
 	}
-	release, err = d.verifier.accept(h, r.lastAddress())
+	release, err = d.verifier.accept(h, r.lastAddress(), cancel)
 	if _, retry := errors.AsType[notYetError](err); err != nil && !retry {
 		return nil, &rejectedError{reason: err.Error(), local: true}
 	}

@@ -33,7 +33,8 @@
 //	        change keeps its streams.
 //	PEER-11 At most one process is accepted as a given peer. If a process has an old copy of the
 //	        peer's data, as in a copied cluster, both sides reject the stream and log what to do. A
-//	        process is accepted if there is no evidence against it.
+//	        process is accepted if there is no evidence against it. Its streams end when a later run
+//	        of its node responds at its address.
 //	PEER-13 A peer is reported as refusing connections (ENV-6) only if the refusal came from the
 //	        address at which it last responded. After a connection breaks, the next attempt to
 //	        connect follows immediately.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -82,14 +83,16 @@ func (t *Transport) Serve(stream kvpb.Peer_ConnectServer, authorize func(node ui
 	// Only returning from the handler interrupts Recv, so another goroutine does the reading. It
 	// ends soon after this function has returned.
 	ended := make(chan error, 1)
-	go func() { ended <- t.acceptor.serve(stream, authorize, accepted) }()
+	ctx, interrupt := context.WithCancel(stream.Context())
+	defer interrupt()
+	go func() { ended <- t.acceptor.serve(stream, authorize, accepted, interrupt) }()
 	select {
 	case err := <-ended:
 		return err
 	case <-t.directory.ctx.Done():
 		return errStopping
-	case <-stream.Context().Done():
-		return stream.Context().Err()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

@@ -2,7 +2,9 @@ package peer
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -65,6 +67,9 @@ type processID struct {
 type connectedProcess struct {
 	streams int
 	address string
+	// current ends when a later run of the same node has taken over the address.
+	current   context.Context
+	supersede context.CancelFunc
 }
 
 // notYetError is a reason for not accepting a process that may soon go away.
@@ -115,11 +120,16 @@ func (v *verifier) hello(to env.NodeID, channel env.Channel) *kvpb.Hello {
 
 // accept accepts the sender of a Hello as the peer that it claims to be, or returns the reason why
 // it cannot. A notYetError is worth retrying. dialed is the address at which this node reached the
-// process, or "" for an incoming stream. The caller calls release when the stream ends.
-func (v *verifier) accept(h *kvpb.Hello, dialed string) (release func(), err error) {
+// process, or "" for an incoming stream. The caller must end the stream when interrupt is called,
+// and calls release when it has ended.
+func (v *verifier) accept(h *kvpb.Hello, dialed string, interrupt func()) (release func(), err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if err := cmp.Or(v.checkCopies(h), v.checkDuplicates(h), v.checkMoved(h, dialed)); err != nil {
+	if err := v.checkCopies(h); err != nil {
+		return nil, err
+	}
+	v.supersedeEarlierRuns(h, dialed)
+	if err := cmp.Or(v.checkDuplicates(h), v.checkMoved(h, dialed)); err != nil {
 		return nil, err
 	}
 	v.recordRun(h)
@@ -127,7 +137,7 @@ func (v *verifier) accept(h *kvpb.Hello, dialed string) (release func(), err err
 	if r := v.peers.lookup(env.NodeID(h.From)); r != nil && checkAddress(h.Address) == nil {
 		r.advertised.set(h.Address)
 	}
-	return v.addStream(h), nil
+	return v.addStream(h, interrupt), nil
 }
 
 // checkCopies returns an error if the sender of a Hello, or this node, provably runs on an old copy
@@ -166,6 +176,18 @@ func copyError(id env.NodeID, address, newest string, inUse bool) error {
 	}
 	return fmt.Errorf("node %d at %s has an old copy of its data, which lacks acknowledged writes: restore its newest data%s, "+
 		"or start it with an empty directory and --rejoin", id, address, where)
+}
+
+// supersedeEarlierRuns interrupts the streams of a process if this node has dialed its address, and
+// has reached a later run of the same node there. After a power loss, nothing else would end those
+// streams for seconds. The caller holds mu.
+func (v *verifier) supersedeEarlierRuns(h *kvpb.Hello, dialed string) {
+	for earlier, p := range v.processes {
+		isPredecessor := earlier.node == env.NodeID(h.From) && earlier.store == h.Store && slices.Contains(h.PastRuns, earlier.run)
+		if isPredecessor && dialed != "" && dialed == p.address {
+			p.supersede()
+		}
+	}
 }
 
 // checkDuplicates returns a notYetError if either side is still connected to another run of the
@@ -270,11 +292,12 @@ func (v *verifier) warnOfBootstrapSettings(h *kvpb.Hello) {
 // addStream counts an open stream of the sender of a Hello, until the returned function is called.
 // Two processes with the same node ID and different logs break any consensus protocol, so they are
 // logged as an error. The caller holds mu.
-func (v *verifier) addStream(h *kvpb.Hello) (release func()) {
+func (v *verifier) addStream(h *kvpb.Hello, interrupt func()) (release func()) {
 	id := processID{env.NodeID(h.From), h.Store, h.Run.GetId()}
 	p := v.processes[id]
 	if p == nil {
 		p = &connectedProcess{address: h.Address}
+		p.current, p.supersede = context.WithCancel(context.Background())
 		v.processes[id] = p
 		for other := range v.processes {
 			if other.node == id.node && other.store != id.store && other.store != 0 && id.store != 0 {
@@ -285,7 +308,9 @@ func (v *verifier) addStream(h *kvpb.Hello) (release func()) {
 		}
 	}
 	p.streams++
+	forget := context.AfterFunc(p.current, interrupt)
 	return func() {
+		forget()
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if v.peers.lookup(id.node) != nil {

@@ -158,6 +158,30 @@ func TestCopyOfANodeIsRefused(t *testing.T) {
 	}
 }
 
+// PEER-11: the streams of a process end when a later run of its node responds at its address, as
+// after a power loss. The later run is accepted only then, and no other evidence ends them.
+func TestLaterRunSupersedesTheStreamsAtItsAddress(t *testing.T) {
+	addr := addresses(t, 3)
+	a := startProcess(t, storage.Files(vfs.NewMem()), 11, quick(1, map[env.NodeID]string{1: addr[1], 2: addr[2]}), addr[1])
+	v := a.peers.verifier
+	hello := func(run uint64, past ...uint64) *kvpb.Hello {
+		return &kvpb.Hello{From: 2, Store: 12, Address: addr[2], Run: &kvpb.Run{History: 7, Number: run, Id: run}, PastRuns: past}
+	}
+	interrupted := make(chan struct{})
+	release, err := v.accept(hello(1), "", func() { close(interrupted) })
+	require.NoError(t, err)
+	earlier := v.processes[processID{2, 12, 1}]
+	for _, dialed := range []string{"", addr[3], addr[2]} {
+		_, err := v.accept(hello(2, 1), dialed, func() {})
+		require.ErrorContains(t, err, "has the same id")
+		require.Equal(t, dialed == addr[2], earlier.current.Err() != nil, "dialed at %q", dialed)
+	}
+	<-interrupted
+	release()
+	_, err = v.accept(hello(2, 1), addr[2], func() {})
+	require.NoError(t, err)
+}
+
 // Reports of how far a log is durable take no place from messages, however many there are.
 func TestReportsDoNotBlockMessages(t *testing.T) {
 	addr := addresses(t, 2)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
 	"runtime"
 	"slices"
 	"testing"
@@ -22,9 +21,6 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// knownFailure is a trial that does not recover in time with some schedules.
-const knownFailure = "TestLoadTrials/outage-Go-1"
-
 // Goal: the guarantees under overload hold through each front end. Method: each disturbance through
 // each front end, on random clusters with slow links.
 func TestLoadTrials(t *testing.T) {
@@ -33,9 +29,6 @@ func TestLoadTrials(t *testing.T) {
 		for _, disturbance := range slices.Sorted(maps.Keys(disturbances)) {
 			for _, front := range slices.Sorted(maps.Keys(loadedFrontEnds)) {
 				t.Run(fmt.Sprintf("%s-%s-%d", disturbance, front, seed), func(t *testing.T) {
-					if t.Name() == knownFailure && os.Getenv("HOLDFAST_KNOWN_FAILURES") == "" {
-						t.Skip("set HOLDFAST_KNOWN_FAILURES=1 to run it; see testsuite/testdata/failing/README.md")
-					}
 					l := drawLoadTrial(seed, disturbance, front)
 					l.ownReplica = seed%2 == 0
 					l.requirePass(t)

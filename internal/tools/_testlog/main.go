@@ -17,7 +17,7 @@ import (
 
 var (
 	// elsewhere matches the reasons of tests that another step or the nightly run has.
-	elsewhere = regexp.MustCompile(`HOLDFAST_TESTS=|HOLDFAST_KNOWN_FAILURES|[:` + "`" + `] ?make [a-z]`)
+	elsewhere = regexp.MustCompile(`HOLDFAST_TESTS=|[:` + "`" + `] ?make [a-z]`)
 	// notApplicable matches the reasons of cases that have nothing to check on any machine.
 	notApplicable = regexp.MustCompile(`^(only for a release|a memory engine has one file|the row may be a header)`)
 	// missingProgram matches the reasons that an installation would remove.

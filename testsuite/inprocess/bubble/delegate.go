@@ -106,11 +106,9 @@ func messages(output []byte) []byte { return bytes.TrimSpace(progress.ReplaceAll
 // command searches for a schedule with which the test fails.
 func command(t *testing.T, number uint64) string {
 	words := []string{schedule.Setting(number)}
-	// These variables decide whether a test runs at all.
-	for _, name := range []string{testsize.Variable, "HOLDFAST_KNOWN_FAILURES"} {
-		if value := os.Getenv(name); value != "" {
-			words = append(words, name+"="+value)
-		}
+	// The size decides whether a test runs at all.
+	if size := os.Getenv(testsize.Variable); size != "" {
+		words = append(words, testsize.Variable+"="+size)
 	}
 	quoted := "'" + strings.ReplaceAll(pattern(t), "'", `'\''`) + "'"
 	words = append(words, "go test", packageDir(), "-run", quoted)
