@@ -278,13 +278,17 @@ const retryPause = 50 * time.Millisecond
 
 // insist calls try until it returns nil or ctx ends.
 func insist(ctx context.Context, what string, try func(attempt int) error) error {
+	var reason error
 	for attempt := 1; ; attempt++ {
 		err := try(attempt)
 		if err == nil {
 			return nil
 		}
+		if reason == nil || ctx.Err() == nil { // An attempt that ctx cuts short says nothing about the others.
+			reason = err
+		}
 		if !sleep.For(ctx, retryPause) {
-			return fmt.Errorf("%s did not succeed in time (attempts: %d): %w", what, attempt, err)
+			return fmt.Errorf("%s did not succeed in time (attempts: %d): %w", what, attempt, reason)
 		}
 	}
 }

@@ -50,10 +50,9 @@ func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
 	return got
 }
 
-// scanAll reads all keys and their versions with the Go client.
+// scanAll reads all keys and their versions with the Go client. It has no timeout of its own, since
+// small pages make it take a round trip for each key.
 func (a *actor) scanAll(ctx context.Context, s *rand.Rand) reply {
-	ctx, cancel := context.WithTimeout(ctx, 4*a.config.RequestTimeout)
-	defer cancel()
 	return a.scanPages(ctx, s, client.Op{Kind: client.KindScan})
 }
 
