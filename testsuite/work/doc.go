@@ -3,7 +3,8 @@
 //
 // The tests count work instead of timing it. They compile the state machines, the front ends and
 // the client again, with a counter in every loop and function, so new code is covered without any
-// effort. They then run random combinations of operations at two sizes, and compare the counts.
+// effort. They then run random combinations of operations at two sizes, or crowds of two sizes that
+// watch a key or wait for a lock, and compare the counts.
 package work
 
 import "sync/atomic"

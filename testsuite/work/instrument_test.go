@@ -22,6 +22,7 @@ import (
 var counted = []string{
 	"keyspace/*.go", "machine/*.go", "ordered/*.go", "kvop/*.go", "txn/*.go", "txn/reserve/*.go", "node/front/*.go",
 	"client/*.go", "client/core/*.go", "service/*.go", "grpcio/store/*.go", "redis/*.go", "lua/*.go", "etcd/*.go",
+	"etcd/stream/*.go", "watch/*.go",
 }
 
 // instrumentedVariable is set in the process that has the counters.
