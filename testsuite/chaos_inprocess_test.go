@@ -12,15 +12,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testcache"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
-	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -46,13 +43,14 @@ var scenes = []string{
 	"concurrent etcd ranges checked", "etcd leases expired", "etcd renewals behind another on their stream",
 	"etcd ranges of several pages that a write overtook", "etcd writes that were applied without a response",
 	"waiting calls predicted in dialogs", "calls in bursts of dialogs", "commands that a fault has stopped",
+	"calls that lost their permissions in dialogs", "arbitrary requests served to restricted users",
 	"damaged backups checked by commands", "clusters restored by commands", "clusters updated by commands",
 }
 
 // checks are the counters of activities that give up at an error, since faults may explain it. If
 // one of them always gave up, it would find nothing. Each occurs in several of the first seeds.
 var checks = []string{
-	"calls rightly allowed", "calls rightly denied", "keys checked for read permission", "front ends toured",
+	"calls rightly allowed", "calls rightly denied", "keys checked for read permission",
 	"permissions withdrawn while a call relied on them", "lists of users restored", "CAs replaced",
 	"invalid requests rejected",
 	"increments confirmed by a node that was stopped", "metrics checked", "statuses checked", "nodes that released all memory",
@@ -216,12 +214,9 @@ func hasFullSeeds(seeds map[uint64]map[string]bool) bool {
 // has succeeded in none of the runs. seeds has Result.Calls for each seed.
 func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	succeeded := map[string]bool{}
-	for _, file := range []protoreflect.FileDescriptor{kvpb.File_kv_kvpb_kvpb_proto, storepb.File_kv_kvpb_storepb_holdfast_proto} {
-		for i := range file.Services().Len() {
-			service := file.Services().Get(i)
-			for j := 0; j < service.Methods().Len() && service.Name() != "Peer"; j++ { // only nodes call Peer
-				succeeded[fmt.Sprintf("/%s/%s", service.FullName(), service.Methods().Get(j).Name())] = false
-			}
+	for name, method := range inprocess.GRPCMethods() {
+		if method.Parent().Name() != "Peer" { // Only nodes call Peer.
+			succeeded[name] = false
 		}
 	}
 	for _, m := range []etcdtest.Method{

@@ -9,12 +9,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// dialogDriver holds short dialogs through Redis and Store while the faults are active. Each has
+// dialogDriver holds short dialogs through Redis, Store and KV while the faults are active. Each has
 // keys of its own, so its model predicts every response up to the first unknown outcome.
 type dialogDriver struct{ *Run }
 
@@ -28,12 +29,31 @@ func (d dialogDriver) start() {
 	}
 	offset := plan.Between(s, 0, d.plan.HealAt/dialogs)
 	at := func(i int) time.Duration { return offset + d.plan.HealAt*time.Duration(i)/dialogs }
-	d.schedule(dialogs, at, func(i int) { d.converse(d.stream("dialogs", 1+i)) })
+	d.schedule(dialogs, at, func(i int) {
+		s := d.stream("dialogs", 1+i)
+		d.converse(s, d.makeCalls)
+	})
 }
 
-func (dialogDriver) finish(context.Context) error { return nil }
+// finish sends every Redis command to the cluster that has been through the faults.
+func (d dialogDriver) finish(context.Context) error {
+	d.converse(d.stream("dialogs/healed", 0), func(ctx context.Context, talk *keydialog.Dialog) { talk.EveryCommand(ctx) })
+	return nil
+}
 
-func (d dialogDriver) converse(s *rand.Rand) {
+func (d dialogDriver) makeCalls(ctx context.Context, talk *keydialog.Dialog) {
+	const calls = 24
+	switch {
+	case !talk.OneIn(3):
+		talk.RandomPipeline(ctx)
+	case d.plan.Limits[limit.Leases] == 0: // A small limit leaves only room for the leases of the plan.
+		talk.ConverseWithLeases(ctx, calls)
+	default:
+		talk.Converse(ctx, calls)
+	}
+}
+
+func (d dialogDriver) converse(s *rand.Rand, hold func(context.Context, *keydialog.Dialog)) {
 	a := d.anyActor(s)
 	ctx, cancel := a.context(s)
 	defer cancel()
@@ -45,17 +65,13 @@ func (d dialogDriver) converse(s *rand.Rand) {
 		if err != nil {
 			return
 		}
-		through.Stores = append(through.Stores, storepb.NewStoreClient(conn))
+		through.Conns = append(through.Conns, conn)
 	}
 	talk := &keydialog.Dialog{
 		Session: &dialog.Session{Recorder: dialogRecorder(d), Rand: s, Condition: underFaults},
 		Client:  through, Keys: keydialog.NewKeys(), Prefix: fmt.Sprintf("dialog/%x/", s.Uint32()),
 	}
-	if s.IntN(3) == 0 {
-		talk.Converse(ctx, 24)
-	} else {
-		talk.RandomPipeline(ctx)
-	}
+	hold(ctx, talk)
 	// A partition with a TTL never becomes quiescent. This call may fail like any other.
 	_, _ = callAnyNode(a, s, storepb.StoreClient.DeleteRange, &storepb.DeleteRangeRequest{Prefix: []byte(talk.Prefix)})
 }

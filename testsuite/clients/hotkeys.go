@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -153,7 +154,7 @@ type hotCall struct {
 	ops      []history.TxnOp
 	commands []command
 	// ending is how its script ends. It is "" if there is none.
-	ending scriptEnding
+	ending string
 	// valid is set if the cluster is known to support the call.
 	valid bool
 	id    history.OpID
@@ -183,15 +184,15 @@ func (h *hotspot) draw(s *rand.Rand, readOnly bool) *hotCall {
 		c.commands = inMulti(steps...)
 		return c
 	case readOnly:
-		c.ending, name = catchErrors, plan.Pick(s, "EVAL", "EVAL_RO")
+		c.ending, name = keydialog.ExactSums, plan.Pick(s, "EVAL", "EVAL_RO")
 	case n == 4:
-		c.ending = exceedLimit
+		c.ending = keydialog.ExceedLimit
 	case n == 5:
 		// Its reply has no values, so it only writes.
 		c.ops = slices.DeleteFunc(c.ops, func(op history.TxnOp) bool { return op.Kind == history.Get })
-		c.ending, steps = stopAtError, append(steps, command{"INCRBY", h.keys[0], "nothing"}, command{"APPEND", h.keys[0], "---"})
+		c.ending, steps = keydialog.StopAtError, append(steps, command{"INCRBY", h.keys[0], "nothing"}, command{"APPEND", h.keys[0], "---"})
 	default:
-		c.ending = catchErrors
+		c.ending = keydialog.ExactSums
 	}
 	c.commands = []command{evalSteps(name, declared, c.ending, steps)}
 	return c
@@ -207,12 +208,12 @@ func (h *hotspot) complete(c *hotCall, result any) bool {
 		results = []any{result}
 	}
 	switch {
-	case c.ending == stopAtError && stoppedAtError(result):
+	case c.ending == keydialog.StopAtError && stoppedAtError(result):
 		outcome, err = history.OK, nil
-	case invalid && c.ending != exceedLimit && c.valid && h.plan.Upgrade == nil:
+	case invalid && c.ending != keydialog.ExceedLimit && c.valid && h.plan.Upgrade == nil:
 		h.violate(OracleHotKeys, "rejected", "node %d rejected the valid call %q: %v", h.node, c.commands, text)
 	case err != nil:
-	case c.ending == exceedLimit, c.ending == stopAtError, !h.readResults(c.ops, results):
+	case c.ending == keydialog.ExceedLimit, c.ending == keydialog.StopAtError, !h.readResults(c.ops, results):
 		h.violate(OracleHotKeys, "reply", "node %d replied %v to %q", h.node, printable(result), c.commands)
 		outcome, err = history.Unknown, errNotRead
 	case c.ending != "" && c.appendsTo(h.keys[0]) && c.appendsTo(h.keys[1]):

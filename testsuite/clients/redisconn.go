@@ -11,19 +11,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
 // command is a Redis command with its arguments.
 type command []string
-
-// AppendRedisCommand appends the encoding of a Redis command.
-func AppendRedisCommand(data []byte, args ...string) []byte {
-	data = resp.AppendArray(data, len(args))
-	for _, arg := range args {
-		data = resp.AppendBulk(data, arg)
-	}
-	return data
-}
 
 // redisConns are the Redis connections of a client. Its operations share one connection to each
 // node, so concurrent operations form a pipeline.
@@ -182,7 +174,7 @@ func (c *redisConn) write() {
 		}
 		var data []byte
 		for _, cmd := range x.commands {
-			data = AppendRedisCommand(data, cmd...)
+			data = keydialog.AppendCommand(data, cmd...)
 		}
 		select {
 		case c.awaited <- x:

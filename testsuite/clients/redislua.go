@@ -8,53 +8,25 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
-const (
-	// luaCommands executes commands, and returns their replies. ARGV has a scriptEnding, and then each
-	// command after the number of its words. The sum of an increment is returned as a string, because
-	// Lua would round it to 53 bits.
-	luaCommands = `local replies, at = {}, 2
-while at <= #ARGV do
-	local last = at + ARGV[at]
-	local reply = redis.pcall(unpack(ARGV, at + 1, last))
-	if type(reply) == 'number' and ARGV[at + 1]:find('CR') then reply = redis.call('GET', ARGV[at + 2]) end
-	if ARGV[1] == 'stop' and type(reply) == 'table' and reply.err then error({err = 'STOPPED ' .. #replies}) end
-	replies[#replies + 1] = reply
-	at = last + 1
-end
-if ARGV[1] == 'exceed' then pcall(string.rep, 'x', 1e8) end
-return replies`
-
-	// luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the
-	// command in the remaining arguments.
-	luaCompareAndSet = `local value = redis.call('GET', KEYS[1])
+// luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the command in
+// the remaining arguments.
+const luaCompareAndSet = `local value = redis.call('GET', KEYS[1])
 if value == ARGV[1] then redis.call(unpack(ARGV, 2)) end
 return value`
-)
 
-// scriptEnding says how luaCommands ends.
-type scriptEnding string
-
-const (
-	// catchErrors returns the errors of commands among their replies.
-	catchErrors scriptEnding = "catch"
-	// stopAtError raises an error at the first command that fails. The earlier writes stay.
-	stopAtError scriptEnding = "stop"
-	// exceedLimit asks for too much memory after the commands, which undoes them.
-	exceedLimit scriptEnding = "exceed"
-)
-
-// stoppedAtError reports whether a reply is the error that stopAtError raises.
+// stoppedAtError reports whether a reply is the error that keydialog.StopAtError raises.
 func stoppedAtError(reply any) bool {
 	text, _ := reply.(resp.Error)
 	return strings.HasPrefix(string(text), "STOPPED ")
 }
 
 // evalSteps returns EVAL or EVAL_RO, with a script that executes commands.
-func evalSteps(name string, declared []string, ending scriptEnding, steps []command) command {
-	eval := command{name, luaCommands, strconv.Itoa(len(declared))}
-	eval = append(append(eval, declared...), string(ending))
+func evalSteps(name string, declared []string, ending string, steps []command) command {
+	eval := command{name, keydialog.LuaCommands, strconv.Itoa(len(declared))}
+	eval = append(append(eval, declared...), ending)
 	for _, step := range steps {
 		eval = append(append(eval, strconv.Itoa(len(step))), step...)
 	}
@@ -67,7 +39,7 @@ func sendInLua(ctx context.Context, conn *redisConn, items []client.Item, comman
 	for _, cmd := range commands {
 		keys = append(keys, cmd[1])
 	}
-	replies := spread(conn.send(ctx, evalSteps("EVAL", keys, catchErrors, commands))[0], len(items))
+	replies := spread(conn.send(ctx, evalSteps("EVAL", keys, keydialog.ExactSums, commands))[0], len(items))
 	for i, reply := range replies {
 		if text, ok := reply.([]byte); ok && items[i].Kind == client.KindIncrement {
 			if sum, err := strconv.ParseInt(string(text), 10, 64); err == nil {

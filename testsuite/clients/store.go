@@ -19,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
 // storeFront executes operations with the gRPC service Store of one node.
@@ -59,7 +60,7 @@ func callStore[In, Out any](ctx context.Context, f storeFront, method storeMetho
 // reports whether its code agrees.
 func outcomeOfStoreCall(err error, trailer metadata.MD) (outcome history.Outcome, documented bool) {
 	code := status.Code(err)
-	if slices.Contains(trailer.Get("holdfast-outcome"), "not-applied") {
+	if keydialog.NotApplied(trailer) {
 		return history.Failed, code != codes.Unknown
 	}
 	return history.Unknown, code != codes.InvalidArgument && code != codes.NotFound && code != codes.FailedPrecondition

@@ -3,6 +3,7 @@ package dialog
 import (
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 )
@@ -14,11 +15,13 @@ type Permission uint8
 const (
 	Read Permission = 1 << iota
 	Write
+	// operate is not part of any grant.
+	operate
 	ReadWrite = Read | Write
 )
 
 func (p Permission) String() string {
-	return [...]string{"nothing", "read", "write", "read and write"}[p]
+	return [...]string{"nothing", "read", "write", "read and write", "operate"}[p]
 }
 
 // Need is a permission for the keys from From up to, but not including, To. An empty To is no
@@ -27,6 +30,9 @@ type Need struct {
 	Permission Permission
 	From, To   string
 }
+
+// Operate is the need that only a client without restrictions meets.
+var Operate = Need{Permission: operate}
 
 // Key returns the need for one key.
 func Key(p Permission, key string) Need { return Need{p, key, key + "\x00"} }
@@ -83,19 +89,28 @@ type Condition struct {
 	Faults bool
 }
 
-// Permits reports whether the client has what it needs. Each permission must come from one grant
-// that covers the whole range.
-func (c *Condition) Permits(needs ...Need) bool {
-	return c.Grants == nil || !slices.ContainsFunc(needs, func(n Need) bool {
-		var granted Permission
+// Permits reports whether the client has what it needs.
+func (c *Condition) Permits(needs ...Need) bool { return c.lacks(needs) == 0 }
+
+// lacks counts the permissions that the client needs and does not have. Each permission must come
+// from one grant that covers the whole range.
+func (c *Condition) lacks(needs []Need) (count int) {
+	if c.Grants == nil {
+		return 0
+	}
+	for _, n := range needs {
+		missing := n.Permission
 		for prefix, p := range c.Grants {
 			end := PrefixEnd(prefix)
 			if strings.HasPrefix(n.From, prefix) && (end == "" || n.To != "" && n.To <= end) {
-				granted |= p
+				missing &^= p
 			}
 		}
-		return granted&n.Permission != n.Permission && !n.isEmpty()
-	})
+		if !n.isEmpty() {
+			count += bits.OnesCount8(uint8(missing))
+		}
+	}
+	return count
 }
 
 // HasRoom reports whether there is space for a class of writes.

@@ -3,7 +3,6 @@ package dialog
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -59,6 +58,22 @@ func Pick[T any](s *Session, choices ...T) T { return choices[s.Rand.IntN(len(ch
 
 // OneIn returns true with a probability of 1/n.
 func (s *Session) OneIn(n int) bool { return s.Rand.IntN(n) == 0 }
+
+// AtTheEdge calls draw, and returns its call. For a restricted client it prefers a call that lacks
+// exactly one permission, or none. A check that a node omits shows only if no other check fails,
+// and most random calls of such a client fail several.
+func AtTheEdge[C any](s *Session, draw func() (C, []Need)) C {
+	const attempts = 8
+	call, needs := draw()
+	if s.Condition.Grants == nil {
+		return call
+	}
+	wanted := s.Rand.IntN(2)
+	for i := 1; i < attempts && s.Condition.lacks(needs) != wanted; i++ {
+		call, needs = draw()
+	}
+	return call
+}
 
 // End ends the dialog, because its model no longer knows the state.
 func (s *Session) End() { s.ended.Store(true) }
@@ -187,58 +202,4 @@ func (s *Session) shuffle(steps []Step) (deck []Step) {
 	}
 	s.Rand.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 	return deck
-}
-
-// Inbox keeps the messages of a stream until the dialog looks at them.
-type Inbox[M any] struct {
-	// Close ends the stream.
-	Close context.CancelFunc
-
-	mu       sync.Mutex
-	messages []*M
-	err      error
-}
-
-// Receive calls next in a goroutine of its own until it returns an error. cancel must end it.
-func Receive[M any](cancel context.CancelFunc, next func(*M) error) *Inbox[M] {
-	in := &Inbox[M]{Close: cancel}
-	go func() {
-		for err := error(nil); err == nil; {
-			m := new(M)
-			err = next(m)
-			in.mu.Lock()
-			in.err = err
-			if err == nil {
-				in.messages = append(in.messages, m)
-			}
-			in.mu.Unlock()
-		}
-	}()
-	return in
-}
-
-// ReceiveOne is like Receive for a unary call. The inbox gets its response, and then io.EOF.
-func ReceiveOne[M any, P interface {
-	*M
-	proto.Message
-}](cancel context.CancelFunc, call func() (P, error)) *Inbox[M] {
-	called := false
-	return Receive(cancel, func(into *M) error {
-		if called {
-			return io.EOF
-		}
-		called = true
-		response, err := call()
-		proto.Merge(P(into), response)
-		return err
-	})
-}
-
-// Take returns the messages that have arrived since the last call, and the error with which the
-// stream has ended, if it has.
-func (in *Inbox[M]) Take() (messages []*M, err error) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	messages, in.messages = in.messages, nil
-	return messages, in.err
 }

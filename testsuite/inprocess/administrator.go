@@ -124,7 +124,7 @@ func (a *administrator) draw() access.Change {
 	case n < 12 && len(granted) > 0:
 		c.Need = access.Need{Permission: plan.Pick(s, 0, 0, a.drawPermission()), Key: plan.Pick(s, granted...)}
 	default:
-		c.Need = access.Need{Permission: a.drawPermission(), Key: plan.Pick(s, append([]string{"", guardedKeys, lockRoot, lockRoot + guardedZones[0]}, guardedZones...)...)}
+		c.Need = access.Need{Permission: a.drawPermission(), Key: plan.Pick(s, append([]string{"", guardedKeys}, guardedZones...)...)}
 	}
 	return c
 }

@@ -21,6 +21,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
 // checkCramped restarts the only node of a cluster with limits that no workload could live with,
@@ -123,7 +125,7 @@ func overtakeRange(ctx context.Context, n *Node, from *Client) error {
 		}
 	})
 	got := &etcdpb.RangeResponse{}
-	err := port.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(endOf(prefix))}, got)
+	err := port.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(dialog.PrefixEnd(prefix))}, got)
 	torn := slices.ContainsFunc(got.Kvs, func(kv *etcdpb.KeyValue) bool { return kv.ModRevision != got.Kvs[0].ModRevision })
 	if isCompacted(err) || err == nil && (torn || len(got.Kvs) != keys) {
 		n.violate(OracleEtcd, "range", "responded to a range of %d keys that are only written together with {%v} and: %v", keys, got, err)
@@ -163,7 +165,7 @@ func interruptRangeDeletes(ctx context.Context, n *Node, from *Client) error {
 			return err
 		}
 		switch left := len(listed.Pairs); {
-		case failure == nil && left > 0, left < keys && notApplied(trailer):
+		case failure == nil && left > 0, left < keys && keydialog.NotApplied(trailer):
 			n.violate(clients.OracleRangeDeletes, "steps", "has %d of %d keys left after a range delete that returned: %v", left, keys, failure)
 		case left > 0 && left < keys:
 			n.cluster.run.Count("range deletes that failed halfway", 1)
@@ -206,10 +208,6 @@ func interruptRepeatedLocks(ctx context.Context, n *Node, from *Client) error {
 	return err
 }
 
-func notApplied(trailer metadata.MD) bool {
-	return slices.Contains(trailer.Get("holdfast-outcome"), "not-applied")
-}
-
 // stopDuringWrite stops a node whose own client gets the result of a write too late. In a larger
 // cluster such a node is usually cut off first, which ends the call in another way.
 func stopDuringWrite(ctx context.Context, n *Node, from *Client, late *atomic.Bool) error {
@@ -235,7 +233,7 @@ func stopDuringWrite(ctx context.Context, n *Node, from *Client, late *atomic.Bo
 	err = errors.Join(err, c.Close())
 	n.Stop()
 	writing.Wait()
-	if len(got.Value) > 0 && notApplied(trailer) {
+	if len(got.Value) > 0 && keydialog.NotApplied(trailer) {
 		n.violate(clients.OracleOutcomes, "stopped", "has applied a put, and then responded while it stopped: %v", failure)
 	}
 	if len(got.Value) > 0 && failure != nil {

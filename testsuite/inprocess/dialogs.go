@@ -131,6 +131,7 @@ func (c *conversation) play(ctx context.Context) {
 	for _, i := range s.Perm(len(episodes)) {
 		if !c.session.Ended() {
 			episodes[i](ctx)
+			p.auditStatus(ctx)
 		}
 	}
 	p.Audit(ctx)
@@ -138,6 +139,7 @@ func (c *conversation) play(ctx context.Context) {
 		c.commands.Update(ctx, c.restored)
 		c.standby.round(ctx, afterRestore)
 		c.standby.restrict(ctx)
+		c.standby.auditStatus(ctx)
 	}
 }
 

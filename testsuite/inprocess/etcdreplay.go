@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
 )
@@ -35,7 +36,7 @@ func (c *etcdCrowd) finish(ctx context.Context) error {
 	}
 	left := &etcdpb.RangeResponse{}
 	for {
-		req := &etcdpb.RangeRequest{Key: []byte(shortLivedKeys), RangeEnd: []byte(endOf(shortLivedKeys)), CountOnly: true}
+		req := &etcdpb.RangeRequest{Key: []byte(shortLivedKeys), RangeEnd: []byte(dialog.PrefixEnd(shortLivedKeys)), CountOnly: true}
 		if err := c.endpoints.insist(ctx, etcdtest.Range, req, left); err != nil {
 			return fmt.Errorf("waiting for leases to expire: %w", err)
 		}

@@ -24,10 +24,9 @@ import (
 const OraclePermissions = "permissions"
 
 const (
-	// guardedKeys begins the keys that visitors write, and the names of their locks. lockRoot
-	// precedes the name in the keys of a lock. Grants name the keys of visitedKeyspace with the same
-	// prefix, so each grant applies to all front ends.
-	guardedKeys, lockRoot = "etcd/" + visitedKeyspace + "/", "lock/{"
+	// guardedKeys begins the keys that visitors write. Grants name the keys of visitedKeyspace with the
+	// same prefix, so each grant applies to all front ends.
+	guardedKeys = "etcd/" + visitedKeyspace + "/"
 	// callsPerVisitor is about how many calls a visitor and its successors make until healing.
 	callsPerVisitor = 45
 )
@@ -238,9 +237,6 @@ func (p *permissions) finish(ctx context.Context) error {
 			return err
 		}
 		if err := p.tenants.finish(ctx); err != nil {
-			return err
-		}
-		if err := p.tour(ctx); err != nil {
 			return err
 		}
 	}

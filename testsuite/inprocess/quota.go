@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
 
 // quota fills a keyspace of the healed cluster up to a quota, and requires that it makes room by
@@ -36,7 +37,7 @@ func (q quota) play(ctx context.Context) error {
 		return err
 	}
 	put := &etcdpb.PutRequest{Key: []byte("quota/last")}
-	erase := &etcdpb.DeleteRangeRequest{Key: []byte("quota/"), RangeEnd: []byte(endOf("quota/"))}
+	erase := &etcdpb.DeleteRangeRequest{Key: []byte("quota/"), RangeEnd: []byte(dialog.PrefixEnd("quota/"))}
 	if err := q.insist(ctx, etcdtest.DeleteRange, erase, &etcdpb.Empty{}); err != nil {
 		return fmt.Errorf("deleting keys at the quota: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -58,7 +58,7 @@ func newRestart(r *Run) *Activity {
 // sendIncrements sends increments without waiting for replies, until the connection has ended. Its
 // pauses grow, since a node may take seconds to transfer its leaderships.
 func sendIncrements(ctx context.Context, conn net.Conn, write time.Duration) {
-	command := clients.AppendRedisCommand(nil, "INCR", restartKey)
+	command := keydialog.AppendCommand(nil, "INCR", restartKey)
 	for pause := write / 8; sleep.For(ctx, pause); pause += pause / 32 {
 		if _, err := conn.Write(command); err != nil {
 			return

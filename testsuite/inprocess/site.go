@@ -45,12 +45,6 @@ type site struct {
 	identities map[string]*identity
 }
 
-// restrictedUser is a user with its grants for the keys and for the first keyspace.
-type restrictedUser struct {
-	name           string
-	keys, keyspace map[string]dialog.Permission
-}
-
 // identity is a client machine with its connections to all ports of all nodes.
 type identity struct {
 	machine *Client
@@ -78,7 +72,7 @@ func (c *conversation) newSite(ctx context.Context, p *plan.Plan) *site {
 			Environment: map[string]string{"HOLDFAST_ENDPOINTS": strings.Join(s.Endpoints(), ","), "HOLDFAST_TLS_DIR": s.operator.machine.TLSDir},
 		},
 		Keys: &keydialog.Dialog{
-			Session: s.session, Client: s.operator.keys, Operator: s.operator.keys.Stores[0], Keys: keydialog.NewKeys(), Prefix: dialogPrefix, Alone: true,
+			Session: s.session, Client: s.operator.keys, Operator: s.operator.keys, Keys: keydialog.NewKeys(), Prefix: dialogPrefix, Alone: true,
 		},
 		Keyspaces: map[string]*clidialog.Keyspace{}, Disturb: s.disturb,
 	}
@@ -104,7 +98,7 @@ func (s *site) connect(ctx context.Context, role secure.Role, name string) *iden
 	for _, n := range s.Nodes {
 		conn, failed := id.machine.DialGRPC(n)
 		err = errors.Join(err, failed)
-		id.keys.Stores, id.closers = append(id.keys.Stores, storepb.NewStoreClient(conn)), append(id.closers, conn.Close)
+		id.keys.Conns, id.closers = append(id.keys.Conns, conn), append(id.closers, conn.Close)
 		for _, keyspace := range dialogKeyspaces {
 			port := dialEtcd(n.keyspaceAddress(keyspace), id.machine.Dial)
 			s.run.drawTransport(&port, n, keyspace)
@@ -157,7 +151,7 @@ func (s *site) probe(ctx context.Context, id *identity, n *Node) error {
 	if level := n.Status().GetLevel(); uint64(level) < feature.MaxLevel {
 		return fmt.Errorf("%v has feature level %d", n, level)
 	}
-	_, err := id.keys.Stores[n.Number-1].List(ctx, &storepb.ListRequest{CountOnly: true})
+	_, err := storepb.NewStoreClient(id.keys.Conns[n.Number-1]).List(ctx, &storepb.ListRequest{CountOnly: true})
 	errs := []error{err}
 	for _, name := range dialogKeyspaces {
 		for _, port := range id.ports[name][n.Number-1 : n.Number] {
@@ -215,53 +209,4 @@ func (s *site) chat(ctx context.Context) {
 	for _, name := range dialogKeyspaces {
 		s.Keyspaces[name].Converse(ctx, 5)
 	}
-}
-
-// addUsers gives two users random permissions, with the command that an operator would use.
-func (s *site) addUsers(ctx context.Context) {
-	if s.PKI == nil {
-		return
-	}
-	grant := func(name, root string, prefixes ...string) map[string]dialog.Permission {
-		grants := map[string]dialog.Permission{}
-		for i, prefix := range prefixes {
-			// The first prefix covers the others, so it is rare. A user without any grant is a stranger.
-			p := dialog.Pick(s.session, dialog.Read, dialog.Write, dialog.ReadWrite, dialog.ReadWrite)
-			if i == 0 && !s.session.OneIn(3) || i > 1 && s.session.OneIn(5) {
-				continue
-			}
-			grants[prefix] = p
-			args := []string{"access", "user", name, "--prefix", root + prefix, fmt.Sprint("--read=", p&dialog.Read != 0), fmt.Sprint("--write=", p&dialog.Write != 0)}
-			if result := s.Machine.Run(ctx, nil, args...); result.Code != embedded.OK && ctx.Err() == nil {
-				s.session.Violate("command/exit", "holdfast %q exits with %d: %s", args, result.Code, result.Stderr)
-			}
-		}
-		return grants
-	}
-	for _, name := range []string{"first", "second"} {
-		s.users = append(s.users, restrictedUser{
-			name:     name,
-			keys:     grant(name, "", append([]string{dialogPrefix}, keydialog.GrantedPrefixes(dialogPrefix)...)...),
-			keyspace: grant(name, "etcd/"+dialogKeyspaces[0]+"/", "", "a", "b", "c", "d"),
-		})
-	}
-}
-
-// restrict lets each of the users make all calls.
-func (s *site) restrict(ctx context.Context) {
-	for _, u := range s.users {
-		if !s.session.Ended() {
-			s.roundAs(ctx, u)
-		}
-	}
-}
-
-func (s *site) roundAs(ctx context.Context, u restrictedUser) {
-	keyspace := s.Keyspaces[dialogKeyspaces[0]]
-	id := s.connect(ctx, secure.User, u.name)
-	s.Keys.Client, s.session.Condition = id.keys, &dialog.Condition{Name: restricted.Name, Grants: u.keys}
-	s.Keys.Round(ctx)
-	keyspace.Ports, s.session.Condition = id.ports[dialogKeyspaces[0]], &dialog.Condition{Name: restricted.Name, Grants: u.keyspace}
-	keyspace.Round(ctx)
-	s.Keys.Client, keyspace.Ports, s.session.Condition = s.operator.keys, s.operator.ports[dialogKeyspaces[0]], calm
 }

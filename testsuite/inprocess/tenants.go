@@ -275,9 +275,13 @@ func (t *tenants) useKeys(ctx context.Context, s *rand.Rand, n *Node, c tenantCr
 	port.Token = c.token
 	port.JSON = s.IntN(3) == 0
 	for _, prefix := range tenantPrefixes {
-		op := plan.Pick(s, etcdOperations...)
-		need := access.Need{Permission: op.need, Key: prefix + "k"}
-		req := &etcdpb.TxnRequest{Failure: []*etcdpb.RequestOp{op.on([]byte(need.Key))}}
+		key := []byte(prefix + "k")
+		need := access.Need{Permission: plan.Pick(s, access.Read, access.Write, access.ReadWrite), Key: string(key)}
+		op := &etcdpb.RequestOp{RequestRange: &etcdpb.RangeRequest{Key: key}}
+		if need.Permission != access.Read {
+			op = &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: key, PrevKv: need.Permission == access.ReadWrite}}
+		}
+		req := &etcdpb.TxnRequest{Failure: []*etcdpb.RequestOp{op}}
 		if t.check(n, c.who, need, func() error { return port.Call(ctx, etcdtest.Txn, req, &etcdpb.Empty{}) }) == admitted {
 			t.run.Count("calls of tenants allowed", 1)
 		}

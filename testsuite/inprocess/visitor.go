@@ -23,7 +23,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// visitor is a client that makes random calls over one connection, whatever its permissions are.
+// visitor is a client that makes random calls over one connection while its permissions change. It
+// has only a few kinds of calls for each front end, because the dialogs check what each call needs.
 type visitor struct {
 	*permissions
 	random *rand.Rand
@@ -40,40 +41,13 @@ type visitor struct {
 	leave      context.CancelFunc
 	background sync.WaitGroup
 	watching   bool
-	// flaw counts down the permissions that the current action needs. The visitor tries to lack the
-	// one at which it reaches 0, and to have all others.
-	flaw int
-	// tour is nil unless the visitor is part of a tour. It then calls arrived when it waits for a
-	// withdrawal.
-	tour    *tour
-	arrived func()
-	// hostPut writes a key that the visitor can watch. It is nil if Store does that.
-	hostPut func(ctx context.Context, key string) error
 }
 
-// action is one kind of call, with one way to name its keys.
-type action struct {
-	do func(context.Context)
-	// waits is set if the action relies on a permission while it calls awaitWithdrawal.
-	waits bool
-	// shares is set if the action leaves something behind, and uses what another client has left.
-	shares bool
-}
+// action is one kind of call.
+type action func(context.Context)
 
-// actionsOf returns a plain action for each of the forms of a call.
-func actionsOf[F any](forms []F, do func(context.Context, F)) (actions []action) {
-	for _, form := range forms {
-		actions = append(actions, action{do: func(ctx context.Context) { do(ctx, form) }})
-	}
-	return actions
-}
-
-func waitingActions(actions []action) []action {
-	return slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !a.waits })
-}
-
-// frontEnd connects a visitor, and returns its actions, which are the same for all visitors. The
-// connection must close when visitor.lasts ends.
+// frontEnd connects a visitor, and returns its actions. The connection must close when
+// visitor.lasts ends.
 type frontEnd func(*visitor) ([]action, error)
 
 // frontEnds are those that share the store's own keys. connectEtcd is the only other one.
@@ -93,11 +67,9 @@ func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd,
 	v.lasts, v.leave = context.WithCancel(ctx)
 	defer v.depart()
 	actions, err := connect(v)
-	waiting := waitingActions(actions)
 	for ; err == nil && calls > 0 && sleep.For(v.lasts, time.Duration(s.Int64N(int64(2*pause)+1))); calls-- {
 		attempt, cancel := context.WithTimeout(v.lasts, 100*time.Millisecond+p.run.Plan.Settings.ElectionTimeout)
-		v.flaw = s.IntN(4)
-		plan.Pick(s, plan.Pick(s, actions, actions, actions, waiting)...).do(attempt)
+		plan.Pick(s, actions...)(attempt)
 		cancel()
 		p.locked(func() {
 			if !p.line.Newest().Allows(v.who, access.Need{}) { // the calls of a client without access are all alike
@@ -206,56 +178,51 @@ func (v *visitor) foreign(kind string) (thing leftBehind, found bool) {
 	return thing, found && thing.owner != v.who.Name
 }
 
-// leaves reports whether the visitor may use what a limit bounds. A small limit leaves only room
-// for the plan's own clients, which have finished before a tour.
-func (v *visitor) leaves(name limit.Name) bool { return v.run.Plan.Limits[name] == 0 || v.tour != nil }
+func mayRead(key string) access.Need  { return access.Need{Permission: access.Read, Key: key} }
+func mayWrite(key string) access.Need { return access.Need{Permission: access.Write, Key: key} }
 
-// watchSpec is what a visitor watches.
-type watchSpec struct {
-	keys   [][]byte
-	prefix []byte
-	state  bool
+// zone returns one of guardedZones, and usually one for which the visitor has a permission.
+func (v *visitor) zone(p access.Permission) string {
+	var granted access.Entry
+	v.locked(func() { granted = v.line.Newest().Entries[v.who.Name] })
+	zones := slices.DeleteFunc(slices.Clone(guardedZones), func(zone string) bool { return granted.On(zone)&p != p })
+	if len(zones) == 0 || v.random.IntN(3) == 0 {
+		zones = guardedZones
+	}
+	return plan.Pick(v.random, zones...)
 }
 
-// watchActions returns the actions that start a watch, which follow runs until its context ends.
-func (v *visitor) watchActions(what string, follow func(context.Context, *guardedCall, watchSpec)) []action {
-	actions := actionsOf(append([]prefixForm{nil}, prefixForms...), func(ctx context.Context, form prefixForm) {
-		if !v.watching && v.leaves(limit.Watches) {
-			v.watch(ctx, what, form, follow)
+// key returns a key that no call has used, for a call that needs the permissions p on it.
+func (v *visitor) key(p access.Permission) string { return fmt.Sprint(v.zone(p), v.keys.Add(1)) }
+
+// guardedValue is the value of all keys that visitors write.
+var guardedValue = []byte("1")
+
+// onKey returns the action that makes a call on a new key.
+func (v *visitor) onKey(what string, p access.Permission, do func(ctx context.Context, key []byte) error) action {
+	return func(ctx context.Context) {
+		key := v.key(p)
+		_ = v.call(what, func(*guardedCall) error { return do(ctx, []byte(key)) }, access.Need{Permission: p, Key: key})
+	}
+}
+
+// watch returns the action that starts the visitor's only watch, which follow runs until its context
+// ends.
+func (v *visitor) watch(what string, follow func(ctx context.Context, c *guardedCall, prefix []byte)) action {
+	return func(context.Context) {
+		// A small limit leaves only room for the watches of the plan.
+		if v.watching || v.run.Plan.Limits[limit.Watches] != 0 {
+			return
 		}
-	})
-	actions[0].waits, actions[1].waits = true, true
-	return actions
+		prefix := v.zone(access.Read)
+		c := v.begin(what, mayRead(prefix))
+		c.isWatch, v.watching = true, true
+		v.background.Go(func() { follow(v.lasts, c, []byte(prefix)) })
+		if v.awaitWithdrawal(mayRead(prefix)) { // other visitors write keys meanwhile
+			sleep.For(v.lasts, v.run.Plan.HealAt/20)
+		}
+	}
 }
 
-// watch watches a prefix, or two keys if form is nil. Outside a tour it is the visitor's only
-// watch.
-func (v *visitor) watch(ctx context.Context, what string, form prefixForm, follow func(context.Context, *guardedCall, watchSpec)) {
-	var spec watchSpec
-	var needs []access.Need
-	var key string
-	if form == nil {
-		key = v.key(access.Read)
-		if v.tour == nil { // a key that may soon be written
-			key = fmt.Sprint(v.zone("", access.Read), v.keys.Load()+5)
-		}
-		needs = []access.Need{mayRead(key), mayRead(v.key(access.Read))}
-		spec.keys = [][]byte{[]byte(needs[0].Key), []byte(needs[1].Key)}
-	} else {
-		zone := v.zone("", access.Read)
-		key, spec.prefix = fmt.Sprint(zone, v.keys.Add(1)), []byte(form(zone))
-		needs = []access.Need{mayRead(form(zone))}
-	}
-	spec.state = needs[0].Key != "" && v.random.IntN(2) == 0
-	c := v.begin(what, needs...)
-	c.isWatch = true
-	if v.tour != nil {
-		v.tour.watch(ctx, v, key, func(ctx context.Context) { follow(ctx, c, spec) })
-		return
-	}
-	v.watching = true
-	v.background.Go(func() { follow(v.lasts, c, spec) })
-	if v.awaitWithdrawal(needs[0]) { // other visitors write keys meanwhile
-		sleep.For(v.lasts, v.run.Plan.HealAt/20)
-	}
-}
+// errorOf drops the response of a call.
+func errorOf[R any](_ R, err error) error { return err }

@@ -9,10 +9,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // grpcVisitor makes its own gRPC calls to one node.
@@ -37,7 +39,7 @@ func (v *visitor) dialGRPC() (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.who.Secret != "" && v.tour == nil && v.random.IntN(10) == 0 {
+	if v.who.Secret != "" && v.random.IntN(10) == 0 {
 		v.who = access.Principal{} // it has neither a certificate nor a token
 	}
 	if v.who.Secret != "" {
@@ -53,66 +55,91 @@ func connectGRPC(v *visitor) ([]action, error) {
 		return nil, err
 	}
 	g := &grpcVisitor{visitor: v, kv: kvpb.NewKVClient(conn), cluster: kvpb.NewClusterClient(conn)}
-	actions := slices.Concat(g.unaryCalls(), actionsOf(rangeForms, g.list), v.watchActions("KV.Watch", g.follow), g.operatorCalls())
-	for _, s := range []sender{{"KV.Do", g.kv.Do}, {"KV.Stream", g.sendOnStream}} {
-		actions = append(actions, g.requests(s)...)
-	}
-	return actions, nil
-}
-
-// keyCall is a call on one key.
-type keyCall struct {
-	what string
-	need access.Permission
-	do   func(ctx context.Context, key []byte) error
-}
-
-func (v *visitor) callOnKey(ctx context.Context, k keyCall) {
-	key := v.key(k.need)
-	_ = v.call(k.what, func(*guardedCall) error { return k.do(ctx, []byte(key)) }, access.Need{Permission: k.need, Key: key})
-}
-
-// errorOf drops the response of a call.
-func errorOf[R any](_ R, err error) error { return err }
-
-// guardedValue is the value of all keys that visitors write.
-var guardedValue = []byte("1")
-
-func (g *grpcVisitor) unaryCalls() []action {
-	return actionsOf([]keyCall{
-		{"KV.Get", access.Read, func(ctx context.Context, key []byte) error {
+	return []action{
+		v.onKey("KV.Get", access.Read, func(ctx context.Context, key []byte) error {
 			return errorOf(g.kv.Get(ctx, &kvpb.GetRequest{Key: key, Stale: g.random.IntN(2) == 0}))
-		}},
-		{"KV.Put", access.Write, func(ctx context.Context, key []byte) error {
+		}),
+		v.onKey("KV.Put", access.Write, func(ctx context.Context, key []byte) error {
 			return errorOf(g.kv.Put(ctx, &kvpb.PutRequest{Key: key, Value: guardedValue}))
-		}},
-		{"KV.Put with if_absent", access.ReadWrite, func(ctx context.Context, key []byte) error {
-			return errorOf(g.kv.Put(ctx, &kvpb.PutRequest{Key: key, Value: guardedValue, IfAbsent: true}))
-		}},
-		{"KV.Erase", access.Write, func(ctx context.Context, key []byte) error {
-			return errorOf(g.kv.Erase(ctx, &kvpb.EraseRequest{Key: key}))
-		}},
-		{"KV.CompareAndSet", access.ReadWrite, func(ctx context.Context, key []byte) error {
-			return errorOf(g.kv.CompareAndSet(ctx, &kvpb.CompareAndSetRequest{Key: key, ExpectValue: guardedValue, Value: guardedValue}))
-		}},
-	}, g.callOnKey)
+		}),
+		v.watch("KV.Watch", func(ctx context.Context, c *guardedCall, prefix []byte) {
+			stream, err := g.kv.Watch(ctx, &kvpb.WatchRequest{Prefix: prefix})
+			followStream(v, c, stream, err, (*kvpb.WatchResponse).GetEvents)
+		}),
+		g.write, g.scan, g.useSessions, g.operate, g.exportUsers,
+	}, nil
 }
 
-func (g *grpcVisitor) list(ctx context.Context, form rangeForm) {
-	r := g.keyRange(form, access.Read)
-	req := &kvpb.ListRequest{Prefix: []byte(r.prefix), From: []byte(r.start), To: []byte(r.end), Limit: 3, CountOnly: g.random.IntN(4) == 0}
-	_ = g.call(fmt.Sprintf("KV.List of {%v}", req), func(c *guardedCall) error {
-		resp, err := g.kv.List(ctx, req)
-		for _, pair := range resp.GetPairs() {
-			g.received(c, pair.Key)
-		}
-		return err
-	}, mayRead(r.within))
+func connectStore(v *visitor) ([]action, error) {
+	conn, err := v.dialGRPC()
+	if err != nil {
+		return nil, err
+	}
+	store := storepb.NewStoreClient(conn)
+	return []action{
+		v.onKey("Store.Get", access.Read, func(ctx context.Context, key []byte) error {
+			return errorOf(store.Get(ctx, &storepb.GetRequest{Key: key}))
+		}),
+		v.onKey("Store.Put", access.Write, func(ctx context.Context, key []byte) error {
+			return errorOf(store.Put(ctx, &storepb.PutRequest{Key: key, Value: guardedValue}))
+		}),
+		v.watch("Store.Watch", func(ctx context.Context, c *guardedCall, prefix []byte) {
+			stream, err := store.Watch(ctx, &storepb.WatchRequest{Prefix: prefix})
+			followStream(v, c, stream, err, (*storepb.WatchResponse).GetEvents)
+		}),
+	}, nil
 }
 
-func (g *grpcVisitor) follow(ctx context.Context, c *guardedCall, spec watchSpec) {
-	stream, err := g.kv.Watch(ctx, &kvpb.WatchRequest{Keys: spec.keys, Prefix: spec.prefix, State: spec.state})
-	followStream(g.visitor, c, stream, err, (*kvpb.WatchResponse).GetEvents)
+func connectGo(v *visitor) ([]action, error) {
+	v.node = nil
+	if v.hasPassword() {
+		v.who.Secret = ""
+	}
+	v.locked(func() { v.connected = new(v.line.Mark()) })
+	if err := v.install(); err != nil {
+		return nil, err
+	}
+	c, err := dialUnlimited(v.lasts, v.machine, v.tokenFile)
+	if err != nil {
+		return nil, err
+	}
+	v.closeOnLeaving(c.Close)
+	return []action{
+		v.onKey("Client.Get", access.Read, func(ctx context.Context, key []byte) error {
+			return errorOf(c.Get(ctx, key, plan.Pick(v.random, client.WithStale(), client.WithFollower())))
+		}),
+		v.onKey("Client.Put", access.Write, func(ctx context.Context, key []byte) error { return errorOf(c.Put(ctx, key, guardedValue)) }),
+		v.watch("Client.Watch", func(ctx context.Context, call *guardedCall, prefix []byte) {
+			for changes, err := range c.Watch(ctx, client.WatchSpec{Prefix: prefix}) {
+				if err != nil {
+					v.judge(call, admissionOf(err))
+					return
+				}
+				for _, e := range changes.Events {
+					v.received(call, e.Key)
+				}
+			}
+		}),
+		func(ctx context.Context) { v.transact(ctx, c) },
+	}, nil
+}
+
+// transact reads a key, waits, and writes another one. The permissions at the time of the commit
+// count.
+func (v *visitor) transact(ctx context.Context, c *client.Client) {
+	read, written := v.key(access.Read), v.key(access.Write)
+	wait := true
+	_ = v.call("Client.Txn", func(call *guardedCall) error {
+		return c.Txn(ctx, func(tx *client.Tx) error {
+			_, err := tx.Get([]byte(read))
+			if err == nil && wait && v.awaitWithdrawal(mayWrite(written)) {
+				v.locked(func() { call.began, call.needs, call.mayNeed = v.line.Mark(), call.needs[1:], call.needs[:1] })
+			}
+			wait = false
+			tx.Put([]byte(written), guardedValue)
+			return err
+		})
+	}, mayRead(read), mayWrite(written))
 }
 
 // followStream checks whether a watch was allowed, and the keys of its events, until it ends. err
@@ -131,32 +158,14 @@ func followStream[R any, E interface{ GetKey() []byte }](v *visitor, c *guardedC
 	v.judge(c, admissionOf(err))
 }
 
-// operatorCalls call the Cluster service, with requests that change nothing if they are allowed.
-func (g *grpcVisitor) operatorCalls() []action {
-	const noSuchNode = 1000
-	type operatorCall struct {
-		what string
-		need access.Permission
-		do   func(context.Context) error
-	}
-	return append(actionsOf([]operatorCall{
-		{"Cluster.Status", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Status(ctx, &kvpb.StatusRequest{})) }},
-		{"Cluster.Placement", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Placement(ctx, &kvpb.PlacementRequest{})) }},
-		{"Cluster.Recent", access.View, func(ctx context.Context) error { return errorOf(g.cluster.Recent(ctx, &kvpb.RecentRequest{})) }},
-		{"Cluster.SetReplicas", access.Operate, func(ctx context.Context) error {
-			return errorOf(g.cluster.SetReplicas(ctx, &kvpb.SetReplicasRequest{})) // 0 replicas change nothing
-		}},
-		{"Cluster.ManageNode", access.Operate, func(ctx context.Context) error {
-			return errorOf(g.cluster.ManageNode(ctx, &kvpb.ManageNodeRequest{Node: noSuchNode, Action: kvpb.NodeAction_UNDRAIN}))
-		}},
-		{"Cluster.ChangeMembers", access.Operate, func(ctx context.Context) error {
-			return errorOf(g.cluster.ChangeMembers(ctx, &kvpb.ChangeMembersRequest{}))
-		}},
-		{"Cluster.Digest", access.Operate, func(ctx context.Context) error { return errorOf(g.cluster.Digest(ctx, &kvpb.DigestRequest{})) }},
-		{"Cluster.Access", access.Operate, func(ctx context.Context) error { return errorOf(g.cluster.Access(ctx, &kvpb.AccessRequest{})) }},
-	}, func(ctx context.Context, o operatorCall) {
-		_ = g.call(o.what, func(*guardedCall) error { return o.do(ctx) }, access.Need{Permission: o.need})
-	}), action{do: g.exportUsers})
+// operate makes a viewer's call, and an operator's call that changes nothing if it is allowed.
+func (g *grpcVisitor) operate(ctx context.Context) {
+	_ = g.call("Cluster.Status", func(*guardedCall) error {
+		return errorOf(g.cluster.Status(ctx, &kvpb.StatusRequest{}))
+	}, access.Need{Permission: access.View})
+	_ = g.call("Cluster.SetReplicas", func(*guardedCall) error {
+		return errorOf(g.cluster.SetReplicas(ctx, &kvpb.SetReplicasRequest{}))
+	}, access.Need{Permission: access.Operate})
 }
 
 func (g *grpcVisitor) exportUsers(ctx context.Context) {
@@ -179,79 +188,38 @@ func (g *grpcVisitor) checkExport(c *guardedCall, resp *kvpb.AccessResponse) {
 	}
 }
 
-// sender is KV.Do or KV.Stream.
-type sender struct {
-	method string
-	send   func(context.Context, *kvpb.Request, ...grpc.CallOption) (*kvpb.Response, error)
+func (g *grpcVisitor) write(ctx context.Context) {
+	key := g.key(access.Write)
+	put := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: []byte(key), Value: guardedValue}
+	g.request(ctx, &kvpb.Request{Kind: kvpb.RequestKind_WRITE, Ops: []*kvpb.Op{put}}, mayWrite(key))
 }
 
-// wireOp is an operation without its key.
-type wireOp struct {
-	op   *kvpb.Op
-	need access.Permission
-}
-
-// noSuchLease is the ID of a lease that nobody has created.
-const noSuchLease = 1<<63 | 1
-
-// wireOps lists operations. The response has the value if a condition fails or a lease is gone.
-var wireOps = []wireOp{
-	{&kvpb.Op{Kind: kvpb.OpKind_PUT, Value: guardedValue}, access.Write},
-	{&kvpb.Op{Kind: kvpb.OpKind_PUT_KEEP_TTL, Value: guardedValue}, access.Write},
-	{&kvpb.Op{Kind: kvpb.OpKind_ERASE, Cond: kvpb.Condition_VERSION_IS, CondVersion: 1}, access.ReadWrite},
-	{&kvpb.Op{Kind: kvpb.OpKind_LEASED_PUT, Value: guardedValue, Lease: noSuchLease}, access.ReadWrite},
-	{&kvpb.Op{Kind: kvpb.OpKind_KEEP_LEASE, Lease: noSuchLease}, access.ReadWrite},
-	{&kvpb.Op{Kind: kvpb.OpKind_END_LEASE, Lease: noSuchLease}, access.ReadWrite},
-	{&kvpb.Op{Kind: kvpb.OpKind_INCREMENT_KEEP_TTL, Delta: 1}, access.ReadWrite},
-	{&kvpb.Op{Kind: kvpb.OpKind_GET}, access.Read},
-}
-
-// requests returns the actions that send one request.
-func (g *grpcVisitor) requests(s sender) []action {
-	send := func(ctx context.Context, req *kvpb.Request, needs ...access.Need) { g.request(ctx, s, req, needs...) }
-	actions := actionsOf(wireOps, func(ctx context.Context, w wireOp) {
-		op, key := proto.CloneOf(w.op), g.key(w.need)
-		op.Key = []byte(key)
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_WRITE, Ops: []*kvpb.Op{op}}, access.Need{Permission: w.need, Key: key})
-	})
-	actions = append(actions, actionsOf(prefixForms, func(ctx context.Context, form prefixForm) {
-		prefix := form(g.zone("", access.Read))
-		// scan_after must not lead out of the prefix.
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_SCAN, Partition: 1, ScanPrefix: []byte(prefix), ScanAfter: []byte(guardedKeys), ScanLimit: 3}, mayRead(prefix))
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_WATCH, Partition: 1, ScanPrefix: []byte(prefix)}, mayRead(prefix))
-	})...)
-	return append(actions, action{do: func(ctx context.Context) {
-		key := g.key(access.Read)
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_READ, Stale: true, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte(key)}}}, mayRead(key))
-	}}, action{do: func(ctx context.Context) {
-		key, queue := g.key(access.Read), lockKeys(g.lockName(access.Read))
-		send(ctx, &kvpb.Request{
-			Kind: kvpb.RequestKind_READ, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte(key)}}, ScanPrefix: []byte(queue), LockQuery: &kvpb.LockQuery{Limit: 1},
-		}, mayRead(key), mayRead(queue))
-	}}, action{do: func(ctx context.Context) {
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_TABLE}, access.Need{})
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_LIST_LEASES, Partition: 1}, access.Need{Permission: access.Operate})
-		send(ctx, &kvpb.Request{Kind: kvpb.RequestKind_RAISE_VERSIONS, Partition: 1, VersionFloor: 1}, mayUpdate(""))
-	}}, action{shares: true, do: func(ctx context.Context) { g.useSessions(ctx, s) }})
+func (g *grpcVisitor) scan(ctx context.Context) {
+	prefix := g.zone(access.Read)
+	g.request(ctx, &kvpb.Request{Kind: kvpb.RequestKind_SCAN, Partition: 1, ScanPrefix: []byte(prefix)}, mayRead(prefix))
 }
 
 // useSessions tries to use the session of another client, and opens one of its own.
-func (g *grpcVisitor) useSessions(ctx context.Context, s sender) {
+func (g *grpcVisitor) useSessions(ctx context.Context) {
 	if other, found := g.foreign("session"); found {
 		// A ticket is only valid for its owner, but clients that may use all keys need none.
 		opened := other.value.(*kvpb.Response)
-		g.request(ctx, s, &kvpb.Request{Kind: kvpb.RequestKind_KEEP_ALIVE, Partition: 1, Session: opened.Session, Ticket: opened.Ticket}, mayUpdate(""))
+		g.request(ctx, &kvpb.Request{Kind: kvpb.RequestKind_KEEP_ALIVE, Partition: 1, Session: opened.Session, Ticket: opened.Ticket}, access.Need{Permission: access.ReadWrite})
 	}
-	opened := g.request(ctx, s, &kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION, Partition: 1}, access.Need{Permission: access.Sessions})
+	opened := g.request(ctx, &kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION, Partition: 1}, access.Need{Permission: access.Sessions})
 	if opened.GetCode() == kvpb.Code_OK {
 		g.leaveBehind("session", opened)
 	}
 }
 
-// request sends a request, and returns its response or nil.
-func (g *grpcVisitor) request(ctx context.Context, s sender, req *kvpb.Request, needs ...access.Need) *kvpb.Response {
-	c := g.begin(fmt.Sprintf("%s of {%v}", s.method, req), needs...)
-	resp, err := s.send(ctx, req)
+// request sends a request with KV.Do or KV.Stream, and returns its response or nil.
+func (g *grpcVisitor) request(ctx context.Context, req *kvpb.Request, needs ...access.Need) *kvpb.Response {
+	method, send := "KV.Do", g.kv.Do
+	if g.random.IntN(2) == 0 {
+		method, send = "KV.Stream", g.sendOnStream
+	}
+	c := g.begin(fmt.Sprintf("%s of {%v}", method, req), needs...)
+	resp, err := send(ctx, req)
 	for _, pair := range resp.GetPairs() {
 		g.received(c, pair.Key)
 	}

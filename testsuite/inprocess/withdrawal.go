@@ -21,9 +21,6 @@ type reliance struct {
 // awaitWithdrawal sometimes asks the administrator to withdraw a permission, and then sends nothing
 // until the visitor's node must enforce that. It reports whether the permission is gone.
 func (v *visitor) awaitWithdrawal(need access.Need) (gone bool) {
-	if v.tour != nil {
-		return v.tour.awaitWithdrawal(v, need)
-	}
 	const maxPauses = 12
 	p, node, asked := v.run.Plan, access.AnyNode, false
 	pause := p.HealAt / callsPerVisitor
@@ -41,6 +38,9 @@ func (v *visitor) awaitWithdrawal(need access.Need) (gone bool) {
 	})
 	for n := 0; asked && !gone && n < maxPauses && sleep.For(v.lasts, pause); n++ {
 		v.locked(func() { gone = !v.line.Since(v.line.Mark(), node).MayAllow(v.who, need) })
+	}
+	if gone {
+		v.run.Count("permissions withdrawn while a call relied on them", 1)
 	}
 	return gone
 }

@@ -127,6 +127,7 @@ func (d *Dialog) drop(ctx context.Context, name string) {
 // raises says whether the keyspace must get a higher one. load reports whether that has happened.
 func (d *Dialog) load(ctx context.Context, c *command, name string, records []*etcdpb.Record, raises bool, output any) (printed, ok bool) {
 	k := d.Keyspaces[name]
+	k.EndWaiting(ctx)
 	if d.OneIn(3) && !k.isEmpty() {
 		d.drop(ctx, name)
 	}
@@ -152,7 +153,6 @@ func (d *Dialog) load(ctx context.Context, c *command, name string, records []*e
 		}
 		return !now.Loading && now.Revision != before
 	}
-	k.EndWaiting(ctx)
 	if printed, ok = d.runJSON(ctx, d.Site, c, output); !ok {
 		k.Audit(ctx)
 		return false, false

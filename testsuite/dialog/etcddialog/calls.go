@@ -59,8 +59,16 @@ func (d *Dialog) callKinds() []callKind {
 	}
 }
 
-// draw returns a call of a kind that leaves the ballast alone.
+// draw returns a call of a kind.
 func (d *Dialog) draw(kind callKind) *call {
+	return dialog.AtTheEdge(d.Session, func() (*call, []dialog.Need) {
+		c := d.drawBesideBallast(kind)
+		return c, c.demand(d.Model).Needs
+	})
+}
+
+// drawBesideBallast returns a call of a kind that leaves the ballast alone.
+func (d *Dialog) drawBesideBallast(kind callKind) *call {
 	for {
 		var c *call
 		if kind.draw != nil {

@@ -2,6 +2,7 @@ package etcddialog
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -37,6 +38,8 @@ type follower interface {
 	check() (ended bool, missing error)
 	// ended returns the error with which its call has ended, or nil.
 	ended() error
+	// isWithdrawn reports whether it has lost a permission since it began.
+	isWithdrawn() bool
 	// abandon ends it from the client's side.
 	abandon(context.Context)
 }
@@ -147,6 +150,37 @@ func (d *Dialog) Leave(ctx context.Context, port int) {
 
 // Close ends all streams and waiting calls.
 func (d *Dialog) Close(ctx context.Context) { d.abandon(ctx, func(follower) bool { return true }) }
+
+// Withdraw calls withdraw, which takes permissions out of the current condition. A call that waits
+// for a lock and has lost its permissions must be denied. Streams may stay open for as long as they
+// reveal nothing.
+func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
+	// The order in which several denied calls delete their keys would be a matter of timing.
+	var kept *waiter
+	d.abandon(ctx, func(f follower) bool {
+		w, waits := f.(*waiter)
+		if waits && kept == nil && w.condition == d.Condition {
+			kept = w
+		}
+		return waits && w != kept && w.condition == d.Condition
+	})
+	withdraw()
+	if kept == nil || !slices.Contains(d.followers, follower(kept)) || !kept.isWithdrawn() {
+		return
+	}
+	d.Await(ctx, func() error {
+		if err := kept.ended(); textOf(err) != denied {
+			return fmt.Errorf("%s with the key %q has lost its permissions, but has not been denied (%v)", kept.method.Name, kept.own.Key, err)
+		}
+		return nil
+	})
+	d.Count("calls that lost their permissions in dialogs", 1)
+	d.followers = slices.DeleteFunc(d.followers, func(f follower) bool { return f == kept })
+	kept.abandon(ctx)
+}
+
+// CloseWithdrawn ends the streams that have lost a permission, which may then be granted again.
+func (d *Dialog) CloseWithdrawn(ctx context.Context) { d.abandon(ctx, follower.isWithdrawn) }
 
 // Replaced tells a settled dialog that the keyspace has got other contents. Every stream must end,
 // so that its client discards its cache. Waiting calls may survive if their keys do, so the caller

@@ -117,11 +117,12 @@ func (d *Dialog) leader() *call {
 // waiter is a call of Lock or Campaign that has written its key.
 type waiter struct {
 	*Dialog
-	at     int
-	method etcdtest.Method
-	name   []byte
-	own    *etcdpb.KeyValue
-	inbox  *dialog.Inbox[etcdpb.LeaderKey]
+	condition *dialog.Condition
+	at        int
+	method    etcdtest.Method
+	name      []byte
+	own       *etcdpb.KeyValue
+	inbox     *dialog.Inbox[etcdpb.LeaderKey]
 	// errGone is the error of the call if its key is deleted first.
 	errGone error
 	// won is set once the key has been the oldest, and gone once it has been deleted.
@@ -187,6 +188,7 @@ func (w *waiter) contend(ctx context.Context, req proto.Message, put *etcdpb.Put
 	}
 	var port etcdtest.Client
 	w.at, port = w.anyPort(w.method)
+	w.condition = w.Condition
 	waiting, cancel := context.WithCancel(ctx)
 	w.inbox = dialog.ReceiveOne(cancel, func() (*etcdpb.LeaderKey, error) { return send(waiting, port) })
 	w.Logf("%s {%v} begins at server %d", w.method.Name, req, w.at+1)
@@ -210,6 +212,10 @@ func (w *waiter) awaitState(ctx context.Context, after *etcdmodel.Model) {
 }
 
 func (w *waiter) port() int { return w.at }
+
+func (w *waiter) isWithdrawn() bool {
+	return !w.condition.Permits(dialog.Prefix(dialog.ReadWrite, string(w.name)+"/"))
+}
 
 func (w *waiter) follow(m *etcdmodel.Model) {
 	w.gone = w.gone || m.Key(w.own.Key).GetCreateRevision() != w.own.CreateRevision
@@ -254,9 +260,10 @@ func (w *waiter) abandon(ctx context.Context) {
 // observer is a call of Observe.
 type observer struct {
 	*Dialog
-	at    int
-	name  []byte
-	inbox *dialog.Inbox[etcdpb.LeaderResponse]
+	condition *dialog.Condition
+	at        int
+	name      []byte
+	inbox     *dialog.Inbox[etcdpb.LeaderResponse]
 	// leaders has the states of the winning key, from the last one that was received. A nil stands for
 	// a time without a leader. The stream may skip any state but the last.
 	leaders  []*etcdpb.KeyValue
@@ -285,11 +292,15 @@ func (d *Dialog) observe(ctx context.Context) {
 		return next(resp)
 	})
 	d.Checked(name(etcdtest.Observe), req)
-	d.followers = append(d.followers, &observer{Dialog: d, at: at, name: req.Name, inbox: inbox, leaders: []*etcdpb.KeyValue{holder(d.Model, req.Name)}})
+	d.followers = append(d.followers, &observer{Dialog: d, condition: d.Condition, at: at, name: req.Name, inbox: inbox, leaders: []*etcdpb.KeyValue{holder(d.Model, req.Name)}})
 }
 
 func (o *observer) port() int                 { return o.at }
 func (o *observer) abandon(_ context.Context) { o.inbox.Close() }
+
+func (o *observer) isWithdrawn() bool {
+	return !o.condition.Permits(dialog.Prefix(dialog.Read, string(o.name)+"/"))
+}
 
 func (o *observer) follow(m *etcdmodel.Model) {
 	if kv := holder(m, o.name); kv != o.leaders[len(o.leaders)-1] {
@@ -306,12 +317,16 @@ func (o *observer) check() (ended bool, missing error) {
 	responses, err := o.inbox.Take()
 	for _, resp := range responses {
 		at := slices.IndexFunc(o.leaders, func(kv *etcdpb.KeyValue) bool { return kv != nil && proto.Equal(kv, resp.Kv) })
-		if revision := resp.GetHeader().GetRevision(); at < 0 || revision < resp.Kv.ModRevision || revision > o.Model.Revision() {
-			o.Violate("etcd/observe", "an observer of %q received {%v}, but the leaders since its last response are %v", o.name, resp, o.leaders)
+		if revision := resp.GetHeader().GetRevision(); at < 0 || revision < resp.Kv.ModRevision || revision > o.Model.Revision() || o.isWithdrawn() {
+			o.Violate("etcd/observe", "an observer of %q received {%v}, but the leaders since its last response are %v, or it has lost its permission", o.name, resp, o.leaders)
 			break
 		}
 		o.leaders, o.received = o.leaders[at:], o.leaders[at]
 		o.Checked(name(etcdtest.Observe), resp)
+	}
+	if textOf(err) == denied && o.isWithdrawn() {
+		o.inbox.Close()
+		return true, nil
 	}
 	if err != nil {
 		o.Violate("etcd/observe", "an observer of %q has ended: %v", o.name, err)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -184,6 +185,14 @@ func (s *watchStream) port() int                 { return s.at }
 func (s *watchStream) follow(*etcdmodel.Model)   {}
 func (s *watchStream) abandon(_ context.Context) { s.inbox.Close() }
 
+func (s *watchStream) isWithdrawn() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.watches)), s.forbids)
+}
+
+func (s *watchStream) forbids(w *watch) bool {
+	return !s.condition.Permits(spanNeed(dialog.Read, w.req.Key, w.req.RangeEnd))
+}
+
 func (s *watchStream) ended() error {
 	_, err := s.inbox.Take()
 	return err
@@ -242,10 +251,13 @@ func (s *watchStream) receive(resp *etcdpb.WatchResponse) error {
 		delete(s.watches, resp.WatchId)
 		s.compacted = s.compacted || resp.CompactRevision != 0
 		isBehind := w.next < resp.CompactRevision && resp.CompactRevision <= s.Model.FirstWatchable()
-		if resp.CompactRevision == 0 && w.canceling || isBehind {
+		isDenied := s.forbids(w) && strings.HasSuffix(resp.CancelReason, denied)
+		if resp.CompactRevision == 0 && w.canceling || isBehind || isDenied {
 			return nil
 		}
 		return fmt.Errorf("the watch {%v} is at revision %d, and the history begins at %d", w.req, w.next, s.Model.FirstWatchable())
+	case len(resp.Events) > 0 && s.forbids(w):
+		return fmt.Errorf("the watch {%v} has lost its permission", w.req)
 	case resp.Fragment && !w.req.Fragment, len(resp.Events) == 0 && !w.req.ProgressNotify:
 		return fmt.Errorf("the watch {%v} has not asked for that", w.req)
 	case resp.Fragment:
@@ -282,7 +294,7 @@ func (s *watchStream) created(resp *etcdpb.WatchResponse) error {
 	s.creating = s.creating[1:]
 	need, revision := spanNeed(dialog.Read, w.req.Key, w.req.RangeEnd), resp.GetHeader().GetRevision()
 	isEmpty, isDuplicate := !need.Contains(need.From), w.req.WatchId != 0 && s.watches[w.req.WatchId] != nil
-	mustFail := w.req.StartRevision < 0 || isEmpty || isDuplicate || !s.condition.Permits(need)
+	mustFail := w.req.StartRevision < 0 || isEmpty || isDuplicate || s.forbids(w)
 	switch {
 	case resp.Canceled != mustFail || resp.Canceled && resp.CancelReason == "":
 		return fmt.Errorf("the request {%v} must be rejected: %t", w.req, mustFail)

@@ -10,15 +10,18 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
 
 // Client is one identity's way to a cluster.
 type Client struct {
-	// Stores has a client of Store for each node, and DialRedis connects to the node with an index.
-	Stores    []storepb.StoreClient
+	// Conns has a connection to each node, and DialRedis connects to the node with an index.
+	Conns     []grpc.ClientConnInterface
 	DialRedis func(ctx context.Context, node int) (net.Conn, error)
 	Go        *client.Client
 
@@ -26,13 +29,17 @@ type Client struct {
 	leases []string
 }
 
+func (c *Client) storeAt(node int) storepb.StoreClient { return storepb.NewStoreClient(c.Conns[node]) }
+
+func (c *Client) kvAt(node int) kvpb.KVClient { return kvpb.NewKVClient(c.Conns[node]) }
+
 // Dialog is the only writer of the keys with a prefix. Its exported fields may be changed between
 // two calls of its methods.
 type Dialog struct {
 	*dialog.Session
 	*Client
-	// Operator is a client that may read all keys. Only Round needs it.
-	Operator storepb.StoreClient
+	// Operator is a client that may use all keys. Only Round needs it.
+	Operator *Client
 	Keys     *Keys
 	Prefix   string
 	// Alone is set if the cluster has no other keys, so that calls may use all keys.
@@ -40,20 +47,24 @@ type Dialog struct {
 
 	// ttls counts the TTLs that have been drawn.
 	ttls int
-	// leaseTTLs has the leases that exist, and queues the queue of each lock.
+	// granted has the leases of all identities, leaseTTLs those that exist, and queues the queue of
+	// each lock.
+	granted   []string
 	leaseTTLs map[string]time.Duration
 	queues    map[string][]*place
 	// tokens has the last fencing token of each lock.
 	tokens  map[string]uint64
 	mirrors []*mirror
+	// withdrawn is set while the client lacks permissions that it has had.
+	withdrawn bool
 }
 
 // Round makes each call and sends each command at least once.
 func (d *Dialog) Round(ctx context.Context) {
-	steps := append(d.keySteps(), d.leaseSteps()...)
-	steps = append(steps,
-		dialog.Step{Method: "Store.Watch", Weight: 2, Do: d.watch},
-		dialog.Step{Weight: 1, Do: d.everyCommand},
+	steps := append(slices.Concat(d.keySteps(), d.leaseSteps(), d.lockSteps(), d.goSteps()),
+		dialog.Step{Method: "Watch", Weight: 3, Do: d.watch},
+		dialog.Step{Weight: 1, Do: d.trespass},
+		dialog.Step{Weight: 1, Do: d.EveryCommand},
 		dialog.Step{Weight: 5, Do: d.RandomPipeline},
 		dialog.Step{Weight: 2, Do: d.scanAll},
 		dialog.Step{Weight: 1, Do: d.compute},
@@ -68,8 +79,18 @@ func (d *Dialog) Round(ctx context.Context) {
 	d.settleMirrors(ctx)
 }
 
-// Converse makes some of the calls on keys that Store and the Go client have.
+// Converse makes some of the calls on keys that Store, KV and the Go client have.
 func (d *Dialog) Converse(ctx context.Context, calls int) { d.Take(ctx, d.keySteps(), calls) }
+
+// ConverseWithLeases is like Converse, but also uses leases, which it revokes in the end.
+func (d *Dialog) ConverseWithLeases(ctx context.Context, calls int) {
+	steps := append(d.keySteps(), d.leaseSteps()...)
+	d.grantLease(ctx)
+	d.Take(ctx, steps, calls)
+	for _, lease := range d.leases {
+		d.revoke(ctx, &storepb.RevokeLeaseRequest{Lease: lease})
+	}
+}
 
 // burst starts dozens of dialogs at one instant, each on keys of its own.
 func (d *Dialog) burst(ctx context.Context) {
@@ -77,7 +98,7 @@ func (d *Dialog) burst(ctx context.Context) {
 	zone := fmt.Sprintf("%s%s/%x/", d.Prefix, dialog.Pick(d.Session, zones...), d.Rand.Uint32())
 	var talking sync.WaitGroup
 	for i := range others {
-		other := &Dialog{Session: d.Fork(), Client: &Client{Stores: d.Stores, DialRedis: d.DialRedis, Go: d.Go}, Keys: NewKeys(), Prefix: fmt.Sprint(zone, i, "/")}
+		other := &Dialog{Session: d.Fork(), Client: &Client{Conns: d.Conns, DialRedis: d.DialRedis, Go: d.Go}, Keys: NewKeys(), Prefix: fmt.Sprint(zone, i, "/")}
 		others[i] = other
 		talking.Go(func() {
 			if other.OneIn(2) {
@@ -110,12 +131,24 @@ func (d *Dialog) Close(ctx context.Context) { d.leave(ctx, func(int) bool { retu
 
 func (d *Dialog) leave(ctx context.Context, leaves func(node int) bool) {
 	d.cancelWaiters(ctx, leaves)
-	d.mirrors = slices.DeleteFunc(d.mirrors, func(m *mirror) bool {
-		if leaves(m.node) {
-			m.inbox.Close()
-		}
-		return leaves(m.node)
-	})
+	d.closeMirrors(func(m *mirror) bool { return leaves(m.node) })
+}
+
+// Withdraw calls withdraw, which takes permissions out of the current condition. The calls that
+// wait for a lock and have lost its permissions must be denied. Watches may stay open for as long
+// as they reveal nothing.
+func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
+	d.settleMirrors(ctx)
+	withdraw()
+	d.withdrawn = true
+	d.denyWaiters(ctx)
+}
+
+// CloseWithdrawn ends the watches that have lost their permissions, which may then be granted again.
+func (d *Dialog) CloseWithdrawn(ctx context.Context) {
+	d.settleMirrors(ctx)
+	d.closeMirrors((*mirror).isWithdrawn)
+	d.withdrawn = false
 }
 
 // zones are the first letters of keys after the prefix. Grants may differ between them.
@@ -154,4 +187,4 @@ func (d *Dialog) DrawTTL() time.Duration {
 	return time.Duration(1+d.Rand.IntN(80)*distinct+d.ttls%distinct) * ttlUnit
 }
 
-func (d *Dialog) anyNode() int { return d.Rand.IntN(len(d.Stores)) }
+func (d *Dialog) anyNode() int { return d.Rand.IntN(len(d.Conns)) }

@@ -1,8 +1,10 @@
 package keydialog
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/model/fields"
 )
 
@@ -105,7 +108,7 @@ func (d *Dialog) txnInGo(ctx context.Context, in *storepb.TxnRequest) (*storepb.
 		item, _ := operationItem(op)
 		items = append(items, item)
 	}
-	res, err := d.Go.Batch(ctx, items)
+	res, err := d.executeInGo(ctx, items)
 	if err != nil {
 		return nil, resultOf(err, codes.FailedPrecondition)
 	}
@@ -124,15 +127,33 @@ func (d *Dialog) txnInGo(ctx context.Context, in *storepb.TxnRequest) (*storepb.
 	return out, result{}
 }
 
+// executeInGo executes items as a batch, or in any other way that has the same effect.
+func (d *Dialog) executeInGo(ctx context.Context, items []client.Item) (res client.Result, err error) {
+	it := items[0]
+	isCondition := it.Kind == client.KindRequireAbsent || it.Kind == client.KindRequireValue || it.Kind == client.KindRequireVersion
+	if len(items) > 1 || isCondition || d.OneIn(3) {
+		return d.Go.Batch(ctx, items)
+	}
+	res, err = d.Go.Do(ctx, client.Op{
+		Kind: it.Kind, Key: it.Key, Value: it.Value, Delta: it.Delta, TTL: it.TTL, KeepTTL: it.KeepTTL, ReadTTL: it.ReadTTL, ExpireIf: it.ExpireIf,
+		Follower: it.Kind == client.KindGet && d.OneIn(2),
+	})
+	res.Items = []client.ItemResult{res.ItemResult}
+	return res, err
+}
+
+func entriesOf(pairs []client.Pair) (entries []*storepb.Entry) {
+	for _, p := range pairs {
+		entries = append(entries, &storepb.Entry{Key: p.Key, Value: p.Value, Version: p.Version})
+	}
+	return entries
+}
+
 func (d *Dialog) listInGo(ctx context.Context, in *storepb.ListRequest) (*storepb.ListResponse, result) {
 	res, err := d.Go.List(ctx, client.ListSpec{
 		Prefix: in.Prefix, From: in.Start, To: in.End, Limit: int(in.Limit), Reverse: in.Reverse, KeysOnly: in.KeysOnly, CountOnly: in.CountOnly,
 	})
-	out := &storepb.ListResponse{More: res.More, Count: uint64(res.Count)}
-	for _, p := range res.Pairs {
-		out.Entries = append(out.Entries, &storepb.Entry{Key: p.Key, Value: p.Value, Version: p.Version})
-	}
-	return out, resultOf(err, codes.InvalidArgument)
+	return &storepb.ListResponse{Entries: entriesOf(res.Pairs), More: res.More, Count: uint64(res.Count)}, resultOf(err, codes.InvalidArgument)
 }
 
 func (d *Dialog) deleteRangeInGo(ctx context.Context, in *storepb.DeleteRangeRequest) (*storepb.DeleteRangeResponse, result) {
@@ -142,4 +163,34 @@ func (d *Dialog) deleteRangeInGo(ctx context.Context, in *storepb.DeleteRangeReq
 	}
 	deleted, err := deleteRange(ctx, client.ListSpec{Prefix: in.Prefix, From: in.Start, To: in.End})
 	return &storepb.DeleteRangeResponse{Deleted: uint64(deleted)}, resultOf(err, codes.InvalidArgument)
+}
+
+var goEventKinds = map[client.EventKind]storepb.Event_Kind{
+	client.EventPut: storepb.Event_PUT, client.EventDelete: storepb.Event_DELETE,
+	client.EventReset: storepb.Event_RESET, client.EventSynced: storepb.Event_SYNCED,
+}
+
+// watchInGo is a watchAPI. It draws the settings that no consumer may notice.
+func watchInGo(ctx context.Context, s *dialog.Session, c *Client, _ int, in *storepb.WatchRequest, add func(*storepb.WatchResponse)) (err error) {
+	spec := watchSpec(s, in.Keys, in.Prefix)
+	spec.State, spec.Token = in.InitialState, in.ResumeToken
+	var changes *client.Changes
+	for changes, err = range c.Go.Watch(ctx, spec) {
+		if err != nil {
+			break
+		}
+		resp := &storepb.WatchResponse{ResumeToken: changes.Token, Synced: changes.Synced}
+		for _, e := range changes.Events {
+			resp.Events = append(resp.Events, &storepb.Event{Kind: goEventKinds[e.Kind], Key: e.Key, Value: e.Value, Version: e.Version, Group: uint32(e.Partition)})
+		}
+		add(resp)
+	}
+	return resultOf(cmp.Or(err, io.EOF), codes.InvalidArgument).err
+}
+
+func watchSpec(s *dialog.Session, keys [][]byte, prefix []byte) client.WatchSpec {
+	return client.WatchSpec{
+		Keys: keys, Prefix: prefix, Progress: s.OneIn(2), Wait: dialog.Pick(s, 0, time.Second),
+		Buffer: dialog.Pick(s, 0, 1), StateKeys: dialog.Pick(s, 0, 1, 2), StateBytes: dialog.Pick(s, 0, 1), StateReads: dialog.Pick(s, 0, 1, 2),
+	}
 }

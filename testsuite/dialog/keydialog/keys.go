@@ -96,6 +96,15 @@ func (k *Keys) Delete(key string) bool {
 	return found
 }
 
+// endLease deletes the keys of a lease.
+func (k *Keys) endLease(id string) {
+	for _, key := range k.All() {
+		if k.entries[key].Lease == id {
+			k.Delete(key)
+		}
+	}
+}
+
 // RaiseVersions records that all later writes get higher versions than this one.
 func (k *Keys) RaiseVersions(above uint64) { k.floor = max(k.floor, above) }
 

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
@@ -29,9 +31,10 @@ type place struct {
 	request *storepb.LockRequest
 	// token is 0 until a response has shown it.
 	token uint64
-	// waiting is the call that waits with the place, or nil. It goes to node.
-	waiting *dialog.Inbox[storepb.LockResponse]
-	node    int
+	// waiting is the call that waits with the place, or nil. It goes to node, under condition.
+	waiting   *dialog.Inbox[storepb.LockResponse]
+	node      int
+	condition *dialog.Condition
 }
 
 func lockKeys(name string) string { return "lock/{" + name + "}/" }
@@ -45,12 +48,31 @@ func (d *Dialog) records() int {
 	return n
 }
 
-// lease draws one of the newest leases of the client, which may have ended, or an invalid ID.
+// KeyCount returns what nodes must report about the keys, which include those records. It asks the
+// cluster for the size of the records.
+func (d *Dialog) KeyCount(ctx context.Context) (*kvpb.KeyCount, error) {
+	total := &kvpb.KeyCount{Keys: uint64(len(d.Keys.entries) + d.records()), Expiring: uint64(d.records())}
+	for _, e := range d.Keys.entries {
+		total.Expiring += uint64(count(e.TTL != 0))
+	}
+	all, err := d.Operator.Go.List(ctx, client.ListSpec{})
+	for _, pair := range all.Pairs {
+		total.Bytes += uint64(len(pair.Key) + len(pair.Value))
+	}
+	return total, err
+}
+
+// lease draws one of the newest leases of the client, which may have ended. Sometimes it draws the
+// lease of any identity, or an invalid ID.
 func (d *Dialog) lease() string {
-	if len(d.leases) == 0 || d.OneIn(40) {
+	leases := d.leases[max(len(d.leases)-4, 0):]
+	if d.OneIn(5) {
+		leases = d.granted
+	}
+	if len(leases) == 0 || d.OneIn(40) {
 		return dialog.Pick(d.Session, "0", "1", "no lease")
 	}
-	return dialog.Pick(d.Session, d.leases[max(len(d.leases)-4, 0):]...)
+	return dialog.Pick(d.Session, leases...)
 }
 
 func (d *Dialog) leaseSteps() []dialog.Step {
@@ -61,7 +83,12 @@ func (d *Dialog) leaseSteps() []dialog.Step {
 		{Method: "Store.GrantLease", Weight: 3, Do: d.grantLease},
 		{Method: "Store.KeepAlive", Weight: 2, Do: d.keepAlive},
 		{Method: "Store.GetLease", Weight: 2, Do: d.getLease},
-		{Method: "Store.RevokeLease", Weight: 1, Do: d.revokeLease},
+		{Method: "Store.RevokeLease", Weight: 1, Do: func(ctx context.Context) { d.revoke(ctx, draw(d, &storepb.RevokeLeaseRequest{})) }},
+	}
+}
+
+func (d *Dialog) lockSteps() []dialog.Step {
+	return []dialog.Step{
 		{Method: "Store.Lock", Weight: 7, Do: d.lock},
 		{Method: "Store.Unlock", Weight: 3, Do: d.unlock},
 		{Method: "Store.GetLock", Weight: 2, Do: d.getLock},
@@ -80,7 +107,7 @@ func (d *Dialog) grantLease(ctx context.Context) {
 			return got
 		})
 	if ok {
-		d.leases = append(d.leases, out.Lease)
+		d.leases, d.granted = append(d.leases, out.Lease), append(d.granted, out.Lease)
 		d.leaseTTLs[out.Lease] = milliseconds(in.TtlMs)
 	}
 }
@@ -102,15 +129,10 @@ func (d *Dialog) getLease(ctx context.Context) {
 		})
 }
 
-func (d *Dialog) revokeLease(ctx context.Context) {
-	in := draw(d, &storepb.RevokeLeaseRequest{})
+func (d *Dialog) revoke(ctx context.Context, in *storepb.RevokeLeaseRequest) {
 	_, ok := callStore(ctx, d, "Store.RevokeLease", storepb.StoreClient.RevokeLease, in,
 		func(p *prediction, in *storepb.RevokeLeaseRequest, _ *storepb.RevokeLeaseResponse) *storepb.RevokeLeaseResponse {
-			for _, key := range p.keys.All() {
-				if p.keys.entries[key].Lease == in.Lease {
-					p.keys.Delete(key)
-				}
-			}
+			p.keys.endLease(in.Lease)
 			return &storepb.RevokeLeaseResponse{Found: p.lease(in.Lease) != 0}
 		})
 	if ok {
@@ -149,8 +171,13 @@ func (d *Dialog) removePlace(ctx context.Context, name, lease string) {
 
 // predictLock predicts a call of Lock that does not have to wait.
 func (p *prediction) predictLock(in *storepb.LockRequest, got *storepb.LockResponse) *storepb.LockResponse {
-	p.Need(dialog.Prefix(dialog.ReadWrite, lockKeys(in.Name)))
 	p.failIf(p.lease(in.Lease) == 0, codes.NotFound)
+	return p.acquire(in, got)
+}
+
+// acquire is predictLock without the check of the lease.
+func (p *prediction) acquire(in *storepb.LockRequest, got *storepb.LockResponse) *storepb.LockResponse {
+	p.Need(dialog.Prefix(dialog.ReadWrite, lockKeys(in.Name)))
 	p.MayGrow = dialog.SmallGrowth
 	if len(in.Value) > smallValue {
 		p.MayGrow = dialog.BulkGrowth
@@ -197,8 +224,8 @@ func (d *Dialog) lock(ctx context.Context) {
 // awaitLock begins a call that has to wait.
 func (d *Dialog) awaitLock(ctx context.Context, in *storepb.LockRequest) {
 	waiting, cancel := context.WithCancel(ctx)
-	p := &place{request: in, node: d.anyNode()}
-	store := d.Stores[p.node]
+	p := &place{request: in, node: d.anyNode(), condition: d.Condition}
+	store := d.storeAt(p.node)
 	p.waiting = dialog.ReceiveOne(cancel, func() (*storepb.LockResponse, error) { return store.Lock(waiting, in) })
 	d.Logf("Store.Lock {%v} begins to wait at node %d", in, p.node+1)
 	d.queues[in.Name] = append(d.queues[in.Name], p)
@@ -208,7 +235,7 @@ func (d *Dialog) awaitLock(ctx context.Context, in *storepb.LockRequest) {
 // awaitQueue waits until a queue has the length that the model has.
 func (d *Dialog) awaitQueue(ctx context.Context, name string) {
 	d.Await(ctx, func() error {
-		got, err := d.Operator.List(ctx, &storepb.ListRequest{Prefix: []byte(lockKeys(name)), CountOnly: true})
+		got, err := d.Operator.storeAt(0).List(ctx, &storepb.ListRequest{Prefix: []byte(lockKeys(name)), CountOnly: true})
 		if err != nil || int(got.Count) != len(d.queues[name]) {
 			return fmt.Errorf("the queue of %q has %d places in place of %d (%v)", name, got.GetCount(), len(d.queues[name]), err)
 		}
@@ -266,6 +293,27 @@ func (d *Dialog) cancelWaiters(ctx context.Context, atNode func(int) bool) {
 	}
 }
 
+// denyWaiters requires that the waiting calls which have lost their permissions are denied, and
+// leave their queues.
+func (d *Dialog) denyWaiters(ctx context.Context) {
+	for _, name := range slices.Sorted(maps.Keys(d.queues)) {
+		d.queues[name] = slices.DeleteFunc(d.queues[name], func(p *place) bool {
+			if p.waiting == nil || p.condition.Permits(dialog.Prefix(dialog.ReadWrite, lockKeys(name))) {
+				return false
+			}
+			d.Await(ctx, func() error {
+				if responses, err := p.waiting.Take(); len(responses) > 0 || status.Code(err) != codes.PermissionDenied {
+					return fmt.Errorf("Store.Lock {%v} has lost its permissions, but has returned %v (%v)", p.request, responses, err)
+				}
+				return nil
+			})
+			d.Count("calls that lost their permissions in dialogs", 1)
+			return true
+		})
+		d.awaitQueue(ctx, name)
+	}
+}
+
 func (d *Dialog) unlock(ctx context.Context) {
 	in := draw(d, &storepb.UnlockRequest{})
 	if queue := d.queues[in.Name]; len(queue) > 0 && slices.Contains(d.leases, queue[0].request.Lease) && !d.OneIn(3) {
@@ -284,12 +332,13 @@ func (d *Dialog) unlock(ctx context.Context) {
 }
 
 func (d *Dialog) getLock(ctx context.Context) {
-	callStore(ctx, d, "Store.GetLock", storepb.StoreClient.GetLock, draw(d, &storepb.GetLockRequest{}),
-		func(p *prediction, in *storepb.GetLockRequest, _ *storepb.GetLockResponse) *storepb.GetLockResponse {
-			p.Need(dialog.Prefix(dialog.Read, lockKeys(in.Name)))
-			for _, first := range p.queues[in.Name] {
-				return &storepb.GetLockResponse{Held: true, FencingToken: first.token, Value: first.request.Value}
-			}
-			return &storepb.GetLockResponse{}
-		})
+	callStore(ctx, d, "Store.GetLock", storepb.StoreClient.GetLock, draw(d, &storepb.GetLockRequest{}), (*prediction).getLock)
+}
+
+func (p *prediction) getLock(in *storepb.GetLockRequest, _ *storepb.GetLockResponse) *storepb.GetLockResponse {
+	p.Need(dialog.Prefix(dialog.Read, lockKeys(in.Name)))
+	for _, first := range p.queues[in.Name] {
+		return &storepb.GetLockResponse{Held: true, FencingToken: first.token, Value: first.request.Value}
+	}
+	return &storepb.GetLockResponse{}
 }

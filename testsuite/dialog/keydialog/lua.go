@@ -42,15 +42,28 @@ func (d *Dialog) compute(ctx context.Context) {
 	d.withRedis(ctx, func(s *socket) {
 		for range scripts {
 			e := luaGenerator{d.Session}.text(depth)
-			cmd := command{"EVAL", "return " + e.source, "0"}
-			if _, err := s.conn.Write(encode(cmd)); err != nil {
+			reply := inAnyReply(d.Session, e)
+			cmd := command{"EVAL", "return " + reply.source, "0"}
+			if _, err := s.conn.Write(AppendCommand(nil, cmd...)); err != nil {
 				d.lose("sending a script", err)
 			}
-			if got := s.receive(ctx, cmd); !matches(got, []byte(e.value)) {
-				d.Violate("redis/lua", "the script %q returned %s in place of %q", cmd[1], show(got), e.value)
+			if got := s.receive(ctx, cmd); !matches(got, reply.value) {
+				d.Violate("redis/lua", "the script %q returned %s in place of %s", cmd[1], show(got), show(reply.value))
 			}
 		}
 	})
+}
+
+// inAnyReply returns a text within one of the types of replies, as a client of RESP2 receives it.
+func inAnyReply(s *dialog.Session, e luaText) expression[any] {
+	text := []byte(e.value)
+	return dialog.Pick(s,
+		computed[any](text, "%v", e), computed[any](text, "%v", e),
+		computed[any](text, "{verbatim_string = {format = 'txt', string = %v}}", e),
+		computed[any]([]any{text}, "{set = {[%v] = true}}", e),
+		computed[any]([]any{text, []byte("1.5")}, "{map = {[%v] = {double = 1.5}}}", e),
+		computed[any]([]any{text, int64(1), nil, int64(-2), "OK", []byte("12")}, "{%v, true, false, -2.9, redis.status_reply('OK'), {big_number = '12'}, nil, 0}", e),
+	)
 }
 
 type luaGenerator struct{ *dialog.Session }

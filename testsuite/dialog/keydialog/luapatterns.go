@@ -11,6 +11,8 @@ import (
 // luaClasses has parts of Lua's patterns, each with the regular expression that means the same.
 var luaClasses = [][2]string{
 	{"a", "a"},
+	{"b", "b"},
+	{"2", "2"},
 	{".", "(?s:.)"},
 	{"%a", "[A-Za-z]"},
 	{"%d", `\d`},

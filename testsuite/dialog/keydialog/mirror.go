@@ -15,14 +15,17 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
 
-// mirror keeps a copy of some keys with Store.Watch, as a cache would.
+// mirror keeps a copy of some keys with a watch, as a cache would.
 type mirror struct {
 	request *storepb.WatchRequest
-	// stores are those of the client that has begun the watch, and node has its current stream.
-	stores []storepb.StoreClient
-	node   int
-	inbox  *dialog.Inbox[storepb.WatchResponse]
-	synced bool
+	// client has begun the watch under condition. node has its current stream, unless the Go client
+	// chooses the nodes.
+	client    *Client
+	condition *dialog.Condition
+	api       watchAPI
+	node      int
+	inbox     *dialog.Inbox[storepb.WatchResponse]
+	synced    bool
 	// events has the last event of each key, including deletions. old has the keys that existed at the
 	// start and have had no event, if the watch has no initial state.
 	events map[string]*storepb.Event
@@ -39,24 +42,31 @@ func (d *Dialog) watch(ctx context.Context) {
 		m := dialog.Pick(d.Session, d.mirrors...)
 		d.update(m)
 		m.inbox.Close()
-		m.open(ctx, d.anyNode())
+		d.open(ctx, m)
 		return
 	}
-	m := &mirror{request: draw(d, &storepb.WatchRequest{}), stores: d.Stores, events: map[string]*storepb.Event{}}
-	if len(m.request.Keys) > 0 && d.OneIn(2) {
-		m.request.Prefix = nil
-	} else {
-		m.request.Keys = nil
-	}
+	m := dialog.AtTheEdge(d.Session, func() (*mirror, []dialog.Need) {
+		m := &mirror{request: draw(d, &storepb.WatchRequest{}), client: d.Client, condition: d.Condition, events: map[string]*storepb.Event{}}
+		if len(m.request.Keys) > 0 && d.OneIn(2) {
+			m.request.Prefix = nil
+		} else {
+			m.request.Keys = nil
+		}
+		return m, m.ranges()
+	})
 	p := d.predict(m.request)
+	m.api = watchInStore
+	if len(p.errors) == 0 {
+		m.api = dialog.Pick(d.Session, watchInStore, watchInKV, watchInGo)
+	}
 	p.Need(m.ranges()...)
-	d.Checked("Store.Watch", m.request)
-	m.open(ctx, d.anyNode())
+	d.Checked("Watch", m.request)
+	d.open(ctx, m)
 	if want, fails := refusalOf(p); fails {
 		defer m.inbox.Close()
 		d.Await(ctx, func() error {
 			if responses, err := m.inbox.Take(); len(responses) > 0 || !slices.Contains(want, status.Code(err)) {
-				return fmt.Errorf("Store.Watch {%v} must fail with %v, but returned %v (%v)", m.request, want, responses, err)
+				return fmt.Errorf("the watch {%v} must fail with %v, but returned %v (%v)", m.request, want, responses, err)
 			}
 			return nil
 		})
@@ -89,37 +99,61 @@ func (m *mirror) watches(key string) bool {
 	return slices.ContainsFunc(m.ranges(), func(r dialog.Need) bool { return r.Contains(key) })
 }
 
-func (m *mirror) open(ctx context.Context, node int) {
+func (m *mirror) isWithdrawn() bool { return !m.condition.Permits(m.ranges()...) }
+
+// open begins or resumes the watch at any node.
+func (d *Dialog) open(ctx context.Context, m *mirror) {
 	ctx, cancel := context.WithCancel(ctx)
-	m.node = node
-	stream, err := m.stores[node].Watch(ctx, m.request)
-	m.inbox = dialog.Receive(cancel, func(resp *storepb.WatchResponse) error {
-		if err != nil {
-			return err
-		}
-		return stream.RecvMsg(resp)
-	})
+	m.node = d.anyNode()
+	at, request, s := m.node, m.request, d.Fork()
+	m.inbox = dialog.Collect(cancel, func(add func(*storepb.WatchResponse)) error { return m.api(ctx, s, m.client, at, request, add) })
 }
 
-// update applies the responses that have arrived.
-func (d *Dialog) update(m *mirror) {
+// watchAPI executes a watch until it fails, and passes its responses to add as those of Store.
+type watchAPI func(ctx context.Context, s *dialog.Session, c *Client, node int, in *storepb.WatchRequest, add func(*storepb.WatchResponse)) error
+
+func watchInStore(ctx context.Context, _ *dialog.Session, c *Client, node int, in *storepb.WatchRequest, add func(*storepb.WatchResponse)) error {
+	stream, err := c.storeAt(node).Watch(ctx, in)
+	for err == nil {
+		var resp *storepb.WatchResponse
+		if resp, err = stream.Recv(); err == nil {
+			add(resp)
+		}
+	}
+	return err
+}
+
+func (d *Dialog) closeMirrors(doomed func(*mirror) bool) {
+	for _, m := range d.mirrors {
+		if doomed(m) {
+			m.inbox.Close()
+		}
+	}
+	d.mirrors = slices.DeleteFunc(d.mirrors, doomed)
+}
+
+// update applies the responses that have arrived. It reports whether the watch has been denied
+// after it had lost its permissions.
+func (d *Dialog) update(m *mirror) (denied bool) {
 	responses, err := m.inbox.Take()
 	for _, resp := range responses {
-		d.Checked("Store.Watch", resp)
+		d.Checked("Watch", resp)
 		for _, e := range resp.Events {
 			if problem := d.apply(m, e); problem != nil {
-				d.Violate("store/watch", "Store.Watch {%v} received {%.300v}, but %v", m.request, e, problem)
+				d.Violate("store/watch", "the watch {%v} received {%.300v}, but %v", m.request, e, problem)
 			}
 		}
 		m.synced = resp.Synced
 		if len(resp.ResumeToken) > 0 {
 			m.request = &storepb.WatchRequest{Keys: m.request.Keys, Prefix: m.request.Prefix, InitialState: m.request.InitialState, ResumeToken: resp.ResumeToken}
-			d.Checked("Store.Watch", m.request)
+			d.Checked("Watch", m.request)
 		}
 	}
-	if err != nil {
-		d.Violate("store/watch", "Store.Watch {%v} has ended: %v", m.request, err)
+	denied = m.isWithdrawn() && status.Code(err) == codes.PermissionDenied
+	if err != nil && !denied {
+		d.Violate("store/watch", "the watch {%v} has ended: %v", m.request, err)
 	}
+	return denied
 }
 
 func (d *Dialog) apply(m *mirror, e *storepb.Event) error {
@@ -131,6 +165,8 @@ func (d *Dialog) apply(m *mirror, e *storepb.Event) error {
 		m.partial = m.partial || !m.request.InitialState
 	case !m.watches(key) || e.Kind == storepb.Event_KIND_UNSPECIFIED:
 		return errors.New("it has not asked for that")
+	case m.isWithdrawn():
+		return errors.New("it has lost its permissions")
 	case last != nil && (e.Version <= last.Version || e.Group != last.Group):
 		return fmt.Errorf("the last event of that key was {%.300v}", last)
 	default:
@@ -144,9 +180,12 @@ func (d *Dialog) apply(m *mirror, e *storepb.Event) error {
 func (d *Dialog) settleMirrors(ctx context.Context) {
 	for _, m := range d.mirrors {
 		d.Await(ctx, func() error {
-			d.update(m)
+			if d.update(m) {
+				d.Count("calls that lost their permissions in dialogs", 1)
+				return nil
+			}
 			if differences := d.differences(m); !m.synced || len(differences) > 0 {
-				return fmt.Errorf("Store.Watch {%v} is synced (%t), and differs from the model in %.1000s", m.request, m.synced, strings.Join(differences, ", "))
+				return fmt.Errorf("the watch {%v} is synced (%t), and differs from the model in %.1000s", m.request, m.synced, strings.Join(differences, ", "))
 			}
 			return nil
 		})

@@ -39,9 +39,9 @@ func (d *Dialog) withRedis(ctx context.Context, use func(*socket)) {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	c := &connection{Dialog: d, script: fmt.Sprint(luaCommands, d.Rand.Uint64()), state: state{protocol: 2}}
+	c := &connection{Dialog: d, script: fmt.Sprint(LuaCommands, d.Rand.Uint64()), state: state{protocol: 2}}
 	s := &socket{c, conn, bufio.NewReader(conn)}
-	if _, err := conn.Write(encode(command{"COMMAND"})); err != nil {
+	if _, err := conn.Write(AppendCommand(nil, "COMMAND")); err != nil {
 		d.lose("sending COMMAND", err)
 	}
 	if c.table, err = readTable(s.receive(ctx, command{"COMMAND"})); err != nil && !d.Ended() {
@@ -62,9 +62,10 @@ func (d *Dialog) lose(what string, err error) {
 	d.End()
 }
 
-func encode(cmd command) []byte {
-	data := resp.AppendArray(nil, len(cmd))
-	for _, arg := range cmd {
+// AppendCommand appends a Redis command as a client sends it.
+func AppendCommand(data []byte, args ...string) []byte {
+	data = resp.AppendArray(data, len(args))
+	for _, arg := range args {
 		data = resp.AppendBulk(data, arg)
 	}
 	return data
@@ -99,7 +100,7 @@ func (s *socket) send(ctx context.Context, pipeline ...command) (reply any) {
 	writing.Go(func() {
 		var data []byte
 		for i, cmd := range pipeline {
-			data = append(data, encode(cmd)...)
+			data = AppendCommand(data, cmd...)
 			if i < len(pipeline)-1 && (longest == 0 || pauses.IntN(3) != 0) {
 				continue
 			}
@@ -212,8 +213,8 @@ func (d *Dialog) pipeline(ctx context.Context, steps int) {
 	})
 }
 
-// everyCommand sends each command of the table, and reads its keys after it.
-func (d *Dialog) everyCommand(ctx context.Context) {
+// EveryCommand sends each command of the table, and reads its keys after it.
+func (d *Dialog) EveryCommand(ctx context.Context) {
 	d.withRedis(ctx, func(s *socket) {
 		var pipeline []command
 		for _, i := range d.Rand.Perm(len(commandNames)) {
@@ -271,7 +272,7 @@ func (d *Dialog) scanAll(ctx context.Context) {
 		var got []string
 		for cursor := "0"; !d.Ended(); {
 			cmd := command{"SCAN", cursor, "MATCH", pattern, "COUNT", fmt.Sprint(1 + d.Rand.IntN(4) + len(d.Keys.entries)/16)}
-			if _, err := s.conn.Write(encode(cmd)); err != nil {
+			if _, err := s.conn.Write(AppendCommand(nil, cmd...)); err != nil {
 				d.lose("sending SCAN", err)
 			}
 			reply := s.receive(ctx, cmd)

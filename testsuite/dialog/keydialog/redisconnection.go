@@ -225,7 +225,7 @@ func (x *execution) onConnection(cmd command, got any) any {
 	case name == "HELLO":
 		return x.hello(args)
 	case name == "INFO":
-		return info(args)
+		return info(args, x.Condition.Permits(dialog.Prefix(dialog.Read, "")))
 	case len(args) == 0:
 		return containing("mset")
 	}
@@ -251,7 +251,8 @@ func (x *execution) hello(args []string) any {
 	return containing(`"server" "redis"`, fmt.Sprintf(`"proto" %d`, protocol), `"role" "master"`, `"modules" []`)
 }
 
-func info(sections []string) any {
+// info predicts INFO, which tells the number of keys only to a client that may read all of them.
+func info(sections []string, readsAll bool) any {
 	return matching{fmt.Sprint("the sections ", sections), func(got any) bool {
 		text, isBulk := got.([]byte)
 		for section, line := range map[string]string{"server": "redis_version:7", "replication": "role:master"} {
@@ -259,7 +260,7 @@ func info(sections []string) any {
 				return false
 			}
 		}
-		return isBulk
+		return isBulk && (readsAll || !strings.Contains(string(text), "db0:"))
 	}}
 }
 

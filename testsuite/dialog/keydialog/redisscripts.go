@@ -10,12 +10,13 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
 
-// luaCommands executes commands, and returns their replies. ARGV has an ending, and then each
-// command after the number of its words.
-const luaCommands = `local replies, at = {}, 2
+// LuaCommands is a script that executes commands, and returns their replies. ARGV has an ending,
+// and then each command after the number of its words.
+const LuaCommands = `local replies, at = {}, 2
 while at <= #ARGV do
 	local last = at + ARGV[at]
 	local reply = redis.pcall(unpack(ARGV, at + 1, last))
+	if ARGV[1] == 'exact' and type(reply) == 'number' and ARGV[at + 1]:find('CR') then reply = redis.call('GET', ARGV[at + 2]) end
 	if ARGV[1] == 'stop' and type(reply) == 'table' and reply.err then error({err = 'STOPPED ' .. #replies}) end
 	replies[#replies + 1] = reply
 	at = last + 1
@@ -24,17 +25,20 @@ if ARGV[1] == 'exceed' then pcall(string.rep, 'x', 1e8) end
 return replies
 -- `
 
-// The endings of luaCommands.
+// The endings of LuaCommands.
 const (
 	// catchErrors returns the errors of commands among their replies.
 	catchErrors = "catch"
-	// stopAtError raises an error at the first command that fails. The earlier writes stay.
-	stopAtError = "stop"
-	// exceedLimit asks for too much memory after the commands, which undoes them.
-	exceedLimit = "exceed"
+	// ExactSums does that too, and returns the sum of an increment as a string, because Lua would round
+	// it to 53 bits.
+	ExactSums = "exact"
+	// StopAtError raises an error at the first command that fails. The earlier writes stay.
+	StopAtError = "stop"
+	// ExceedLimit asks for too much memory after the commands, which undoes them.
+	ExceedLimit = "exceed"
 )
 
-// stoppedCode is the code of the error that stopAtError raises.
+// stoppedCode is the code of the error that StopAtError raises.
 const stoppedCode failure = "STOPPED"
 
 // exceeded stands for the ERR of a script that has exceeded a limit, and of its transaction. Unlike
@@ -64,7 +68,7 @@ func (c *connection) inScript(name string, steps ...command) command {
 	if !namesAllKeys || c.OneIn(4) {
 		declared = nil
 	}
-	ending := dialog.Pick(c.Session, catchErrors, catchErrors, catchErrors, catchErrors, stopAtError, stopAtError, exceedLimit)
+	ending := dialog.Pick(c.Session, catchErrors, catchErrors, catchErrors, catchErrors, StopAtError, StopAtError, ExceedLimit)
 	return slices.Concat(eval, command{strconv.Itoa(len(declared))}, declared, command{ending}, words)
 }
 
@@ -105,7 +109,7 @@ func (x *execution) manageScripts(name string, args []string) any {
 	return exist
 }
 
-// eval executes luaCommands.
+// eval executes LuaCommands.
 func (x *execution) eval(cmd command, got any) any {
 	declared := int(integer(cmd[2]))
 	if !strings.HasPrefix(cmd.name(), "EVALSHA") {
@@ -123,14 +127,14 @@ func (x *execution) eval(cmd command, got any) any {
 	for words := cmd[4+declared:]; len(words) > 0; {
 		n, _ := strconv.Atoi(words[0])
 		reply := try(func() any { return x.call(words[1:1+n], strings.HasSuffix(cmd.name(), "_RO")) })
-		if _, failed := reply.(failure); failed && ending == stopAtError {
+		if _, failed := reply.(failure); failed && ending == StopAtError {
 			return stopped(len(replies))
 		} else if failed {
 			reply = failure("") // A script gets the error with another text.
 		}
 		replies, words = append(replies, reply), words[1+n:]
 	}
-	if ending == exceedLimit {
+	if ending == ExceedLimit {
 		return exceeded
 	}
 	return replies

@@ -96,6 +96,9 @@ func (c *connection) argument(word string) string {
 	pick := func(choices ...any) string { return fmt.Sprint(dialog.Pick(c.Session, choices...)) }
 	switch word {
 	case "key":
+		if c.Condition.Grants != nil && c.OneIn(30) {
+			return "" // Nodes store the empty key under another name, for which no user has a grant.
+		}
 		return c.key()
 	case "value":
 		return c.value()

@@ -34,10 +34,12 @@ func (d *Dialog) values() fields.Values {
 			return key()
 		},
 		"keys": key, "start": bound, "end": bound, "after": bound,
-		"prefix": func() any { return []byte(d.Prefix + dialog.Pick(d.Session, "", "", "a", "b", "c")) },
-		"value":  func() any { return []byte(d.value()) },
-		"delta":  func() any { return dialog.Pick[int64](d.Session, 1, 0, -3, 1<<40, math.MinInt64) },
-		"limit":  func() any { return d.Rand.Uint32N(4) },
+		"expect_version": func() any { return uint64(1) },
+		"expect_value":   func() any { return []byte(d.value()) },
+		"prefix":         func() any { return []byte(d.Prefix + dialog.Pick(d.Session, "", "", "a", "b", "c")) },
+		"value":          func() any { return []byte(d.value()) },
+		"delta":          func() any { return dialog.Pick[int64](d.Session, 1, 0, -3, 1<<40, math.MinInt64) },
+		"limit":          func() any { return d.Rand.Uint32N(4) },
 		"ttl_ms": func() any {
 			if d.OneIn(30) {
 				return math.MaxUint64 / dialog.Pick[uint64](d.Session, 1, 2, 1000)
@@ -96,7 +98,9 @@ func (d *Dialog) repairCondition(c *storepb.Condition) {
 		c.Expect = nil
 	case d.OneIn(8):
 	case !found:
-		if c.GetValue() != nil {
+		if c.GetValue() != nil && d.OneIn(3) { // A missing key must not pass for an empty one.
+			c.Expect = &storepb.Condition_Value{Value: []byte{}}
+		} else if c.GetValue() != nil {
 			c.Expect = &storepb.Condition_Absent{Absent: true}
 		}
 	case e.Version != 0 && d.OneIn(2):
@@ -133,13 +137,18 @@ func (r result) outcome() dialog.Outcome {
 func invoke[In, Out any](ctx context.Context, store storepb.StoreClient, method storeMethod[In, Out], in In) (Out, result) {
 	var trailer metadata.MD
 	out, err := method(store, ctx, in, grpc.Trailer(&trailer))
-	return out, result{err, slices.Contains(trailer.Get("holdfast-outcome"), "not-applied")}
+	return out, result{err, NotApplied(trailer)}
+}
+
+// NotApplied reports whether the trailer of a failed call of Store says that it has changed nothing.
+func NotApplied(trailer metadata.MD) bool {
+	return slices.Contains(trailer.Get("holdfast-outcome"), "not-applied")
 }
 
 // callStore makes a call through any node, and checks it. It reports whether the call has
 // succeeded.
 func callStore[In, Out proto.Message](ctx context.Context, d *Dialog, name string, method storeMethod[In, Out], in In, predict func(*prediction, In, Out) Out) (Out, bool) {
-	store := d.Stores[d.anyNode()]
+	store := d.storeAt(d.anyNode())
 	return call(ctx, d, name, in, predict, func(ctx context.Context) (Out, result) { return invoke(ctx, store, method, in) })
 }
 
@@ -158,18 +167,19 @@ func call[In, Out proto.Message](ctx context.Context, d *Dialog, name string, in
 		d.Violate("store/response", "%s {%.1000v} returned {%.1000v} (%v), but %.2000v", name, in, out, r.err, err)
 	}
 	d.Logf("%s {%v} returned {%v} (%v)", name, in, out, r.err)
-	d.Checked(name)
-	if r.err == nil {
-		d.Checked(name, in, out)
-		d.Keys = p.keys
+	if r.err != nil {
+		d.Checked(name)
+		return out, false
 	}
-	return out, r.err == nil && !d.Ended()
+	d.Checked(name, in, out)
+	d.Keys = p.keys
+	return out, !d.Ended()
 }
 
 // judge returns an error unless the result of a call is the predicted one.
 func (p *prediction) judge(r result, got, want proto.Message) error {
 	outcome := r.outcome()
-	if outcome == dialog.Failed && slices.Contains(slices.Concat(p.errors, p.tolerated), status.Code(r.err)) {
+	if r.notApplied && outcome != dialog.NoSpace && slices.Contains(slices.Concat(p.errors, p.tolerated), status.Code(r.err)) {
 		return nil
 	}
 	if outcome == dialog.Denied && slices.Contains(p.errors, codes.InvalidArgument) {
@@ -219,7 +229,7 @@ func wrap[M proto.Message](oneof M, message proto.Message) M {
 
 // transact checks a transaction, which send passes to a node. It often reads the keys back.
 func (d *Dialog) transact(ctx context.Context, name string, in *storepb.TxnRequest, send func(context.Context, storepb.StoreClient) (*storepb.TxnResponse, result)) {
-	store := d.Stores[d.anyNode()]
+	store := d.storeAt(d.anyNode())
 	if d.OneIn(3) && d.suitsGo(in) {
 		name, send = "Go "+name, func(ctx context.Context, _ storepb.StoreClient) (*storepb.TxnResponse, result) {
 			return d.txnInGo(ctx, in)
@@ -261,7 +271,7 @@ func (d *Dialog) Audit(ctx context.Context) {
 
 // keySteps returns the steps for the calls on keys.
 func (d *Dialog) keySteps() []dialog.Step {
-	return []dialog.Step{
+	return append(d.kvSteps(), []dialog.Step{
 		single(d, "Store.Get", 2, storepb.StoreClient.Get),
 		single(d, "Store.Put", 8, storepb.StoreClient.Put),
 		single(d, "Store.Delete", 2, storepb.StoreClient.Delete),
@@ -269,16 +279,21 @@ func (d *Dialog) keySteps() []dialog.Step {
 		single(d, "Store.GetTTL", 2, storepb.StoreClient.GetTTL),
 		single(d, "Store.SetTTL", 3, storepb.StoreClient.SetTTL),
 		{Method: "Store.Txn", Weight: 16, Do: d.txn},
-		{Method: "Store.List", Weight: 6, Do: d.list},
+		{Method: "Store.List", Weight: 8, Do: d.list},
 		{Method: "Store.DeleteRange", Weight: 2, Do: d.deleteRange},
-	}
+	}...)
 }
 
 func (d *Dialog) txn(ctx context.Context) {
-	in := draw(d, &storepb.TxnRequest{})
-	if d.OneIn(2) {
-		in.Conditions = nil
-	}
+	in := dialog.AtTheEdge(d.Session, func() (*storepb.TxnRequest, []dialog.Need) {
+		in := draw(d, &storepb.TxnRequest{})
+		if d.OneIn(2) {
+			in.Conditions = nil
+		}
+		p := d.predict(in)
+		p.txn(in, nil)
+		return in, p.Needs
+	})
 	if d.OneIn(60) {
 		in.Operations = append(in.Operations, &storepb.Operation{})
 	}
@@ -297,11 +312,15 @@ func (d *Dialog) mayOmitPrefix(prefix *[]byte, start, end []byte) {
 func (d *Dialog) list(ctx context.Context) {
 	in := draw(d, &storepb.ListRequest{})
 	d.mayOmitPrefix(&in.Prefix, in.Start, in.End)
-	if d.OneIn(3) && d.suitsGo(in) && len(in.After) == 0 {
-		call(ctx, d, "Go Store.List", in, (*prediction).list, func(ctx context.Context) (*storepb.ListResponse, result) { return d.listInGo(ctx, in) })
+	name, send := "Go Store.List", d.listInGo
+	if d.OneIn(2) || d.Go == nil {
+		name, send = "KV.List", d.listInKV
+	}
+	if d.OneIn(2) || len(in.After) > 0 || len(d.predict(in).errors) > 0 {
+		callStore(ctx, d, "Store.List", storepb.StoreClient.List, in, (*prediction).list)
 		return
 	}
-	callStore(ctx, d, "Store.List", storepb.StoreClient.List, in, (*prediction).list)
+	call(ctx, d, name, in, (*prediction).list, func(ctx context.Context) (*storepb.ListResponse, result) { return send(ctx, in) })
 }
 
 func (d *Dialog) deleteRange(ctx context.Context) {

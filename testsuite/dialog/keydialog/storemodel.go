@@ -56,7 +56,13 @@ func (p *prediction) duration(ms uint64, least, most time.Duration) time.Duratio
 
 // lease checks the ID of a lease, and returns its TTL, which is 0 if it has ended.
 func (p *prediction) lease(id string) time.Duration {
-	p.failIf(!slices.Contains(p.leases, id), codes.InvalidArgument)
+	p.failIf(!slices.Contains(p.granted, id), codes.InvalidArgument)
+	if p.leaseTTLs[id] != 0 && !slices.Contains(p.leases, id) {
+		p.Need(dialog.Operate)
+	}
+	if p.withdrawn && p.Condition.Grants != nil { // A lease also needs the permissions that it has used.
+		p.tolerated = append(p.tolerated, codes.PermissionDenied)
+	}
 	return p.leaseTTLs[id]
 }
 
@@ -83,7 +89,7 @@ func (p *prediction) txn(in *storepb.TxnRequest, got *storepb.TxnResponse) *stor
 		return out
 	}
 	// It is not specified whether a false condition or an operation that is impossible is reported.
-	p.tolerated = p.errors
+	p.tolerated = append(p.tolerated, p.errors...)
 	p.errors = slices.DeleteFunc(slices.Clone(p.errors), func(c codes.Code) bool { return c != codes.InvalidArgument })
 	p.keys, p.Grows = before, dialog.NoGrowth
 	return &storepb.TxnResponse{}

@@ -27,15 +27,13 @@ const (
 	Operate
 	// LogIn only requires a valid token or password.
 	LogIn
-	// Leases allows using leases, which requires permission to read and write some keys.
-	Leases
 
 	ReadWrite = Read | Write
 )
 
 func (p Permission) String() string {
 	var names []string
-	for i, name := range []string{"read", "write", "sessions", "view", "operate", "login", "leases"} {
+	for i, name := range []string{"read", "write", "sessions", "view", "operate", "login"} {
 		if p&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -171,9 +169,6 @@ func (l List) Allows(who Principal, n Need) bool {
 	}
 	has := Sessions | e.On(n.Key)
 	for prefix := range e.Grants {
-		if e.On(prefix) == ReadWrite {
-			has |= Leases
-		}
 		if n.Any && strings.HasPrefix(prefix, n.Key) {
 			has |= e.Grants[prefix]
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // Values has a function for each name of a field, which draws a value of that field's Go type, or
-// one element if the field is repeated. A name may be qualified, as in "PutRequest.key". Booleans,
-// enums and messages need no function.
+// one element if the field is repeated. A name may be qualified, as in "PutRequest.key", or be that
+// of a type, as in "fixed64". Booleans, enums and messages need no function.
 type Values map[string]func() any
 
 // maxElements is the most elements that a repeated field gets.
@@ -52,7 +52,7 @@ func (f filler) fill(m protoreflect.Message) {
 // draw returns a value for a field, of which empty is a new one.
 func (f filler) draw(field protoreflect.FieldDescriptor, empty protoreflect.Value) protoreflect.Value {
 	name := string(field.Name())
-	for _, name := range []string{string(field.Parent().Name()) + "." + name, name} {
+	for _, name := range []string{string(field.Parent().Name()) + "." + name, name, field.Kind().String()} {
 		if source := f.values[name]; source != nil {
 			return valueOf(source())
 		}

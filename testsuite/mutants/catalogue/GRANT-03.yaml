@@ -4,8 +4,8 @@ id: GRANT-03
 title: a condition in a batch requires no read permission
 origin: external
 source: "etcd-io/etcd#21688"
-testbed: in-process
-oracles: [permissions]
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/auth
     func: Permit.CheckOps

@@ -5,8 +5,8 @@ id: GRANT-05
 title: a watch of several keys is authorized by its first key alone
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions]
+testbed: dialogs
+oracles: [dialog, waiting]
 edits:
   - package: kv/auth
     func: Permit.CheckWatch

@@ -3,9 +3,8 @@ id: GRANT-07
 title: Store.Txn does not authorize its conditions
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions/allowed]
-plan: CMDS-11
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/service
     func: Service.Batch

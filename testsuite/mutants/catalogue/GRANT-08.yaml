@@ -3,9 +3,8 @@ id: GRANT-08
 title: a call that waits for a lock outlasts its permission
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions/waiting]
-plan: CMDS-11
+testbed: dialogs
+oracles: [waiting]
 edits:
   - package: kv/service
     func: Service.Execute

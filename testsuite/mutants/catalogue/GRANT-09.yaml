@@ -3,9 +3,8 @@ id: GRANT-09
 title: a lease belongs to all clients with the role of its owner
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions/allowed, permissions/visible]
-plan: CMDS-11
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/auth
     func: Permit.CheckLease

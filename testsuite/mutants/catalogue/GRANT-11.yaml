@@ -3,8 +3,8 @@ id: GRANT-11
 title: a range may reach beyond the end of a granted prefix
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions]
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/kvop
     func: Range.CommonPrefix

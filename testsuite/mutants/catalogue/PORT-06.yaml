@@ -3,8 +3,8 @@ id: PORT-06
 title: the leases in the failure branch of a transaction are not authorized
 origin: own
 source: no system in particular
-testbed: in-process
-oracles: [permissions]
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/keyspace
     func: appendLeases

@@ -4,7 +4,6 @@ origin: own
 source: "MACH-4: a retry gets the first result"
 testbed: in-process
 oracles: [recovery/retry]
-plan: CMDS-06
 edits:
   - package: kv/machine
     func: sessionTable.oldestIndex

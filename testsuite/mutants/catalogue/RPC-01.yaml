@@ -7,7 +7,6 @@ origin: external
 source: "Azure/azure-sdk-for-java#15304"
 testbed: in-process
 oracles: [outcomes/twice, outcomes/interrupted]
-plan: GRANT-11
 edits:
   - package: kv/grpcio
     func: forwarder.do
