@@ -13,9 +13,9 @@
 //	GRPC-4  A request gets at most one response, except for a watch on a Stream. A write that may
 //	        have reached the node is never reported as not applied.
 //	GRPC-5  A node that cannot serve a unary call forwards it to the partition's leader. It follows
-//	        hints, tries the other replicas, and waits for an election. A forwarded call is not
-//	        forwarded again. A write is only resent if it was certainly not applied: if the
-//	        connection is lost after the write was sent, its outcome is unknown.
+//	        hints, tries the other replicas, and waits for an election or a transfer. A forwarded
+//	        call is not forwarded again. A write is only resent if it was certainly not applied: if
+//	        the connection is lost after the write was sent, its outcome is unknown.
 //	GRPC-6  The requests in flight on a Stream are bounded. At the limit the node stops reading
 //	        from the client, so that flow control slows the client down. Watches do not count,
 //	        because the node bounds them (NODE-22).

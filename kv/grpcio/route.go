@@ -29,9 +29,9 @@ const (
 )
 
 // redirects reports whether a response says that the request was not executed because it reached
-// the wrong node.
+// the wrong node, or a leader that is about to be replaced.
 func redirects(resp *kvpb.Response) bool {
-	return resp.Code == kvpb.Code_NOT_LEADER || resp.Code == kvpb.Code_WRONG_PARTITION
+	return resp.Code == kvpb.Code_NOT_LEADER || resp.Code == kvpb.Code_WRONG_PARTITION || resp.Reason == kvpb.Reason_TRANSFERRING
 }
 
 // route finds the node that executes a request which this node has redirected (GRPC-5), and returns

@@ -58,6 +58,7 @@ func TestWriteFindsTheLeaderDespiteAStaleHint(t *testing.T) {
 		"deposed":       follower,
 		"without hint":  responding(notLeader(0, "")),
 		"moved":         responding(&kvpb.Response{Code: kvpb.Code_WRONG_PARTITION}),
+		"transferring":  responding(&kvpb.Response{Code: kvpb.Code_OVERLOADED, Reason: kvpb.Reason_TRANSFERRING}),
 		"shutting down": responding(&kvpb.Response{Code: kvpb.Code_UNAVAILABLE}),
 	} {
 		before := leader.requests(t)

@@ -168,6 +168,8 @@ const (
 	Reason_NO_SPACE Reason = 11
 	// MALFORMED_MESSAGE means that the bytes of a request cannot be decoded.
 	Reason_MALFORMED_MESSAGE Reason = 12
+	// TRANSFERRING, with OVERLOADED, rejects a request while the node transfers its leadership.
+	Reason_TRANSFERRING Reason = 13
 )
 
 // Enum value maps for Reason.
@@ -186,6 +188,7 @@ var (
 		10: "ALREADY_QUEUED",
 		11: "NO_SPACE",
 		12: "MALFORMED_MESSAGE",
+		13: "TRANSFERRING",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -201,6 +204,7 @@ var (
 		"ALREADY_QUEUED":         10,
 		"NO_SPACE":               11,
 		"MALFORMED_MESSAGE":      12,
+		"TRANSFERRING":           13,
 	}
 )
 
@@ -8570,7 +8574,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\xb6\x02\n" +
+	"\aABORTED\x10\x14*\xc8\x02\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -8585,7 +8589,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x0eALREADY_QUEUED\x10\n" +
 	"\x12\f\n" +
 	"\bNO_SPACE\x10\v\x12\x15\n" +
-	"\x11MALFORMED_MESSAGE\x10\f*\xab\x03\n" +
+	"\x11MALFORMED_MESSAGE\x10\f\x12\x10\n" +
+	"\fTRANSFERRING\x10\r*\xab\x03\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
