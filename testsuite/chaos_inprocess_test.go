@@ -215,9 +215,7 @@ func hasFullSeeds(seeds map[uint64]map[string]bool) bool {
 func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	succeeded := map[string]bool{}
 	for name, method := range inprocess.GRPCMethods() {
-		if method.Parent().Name() != "Peer" { // Only nodes call Peer.
-			succeeded[name] = false
-		}
+		succeeded[name] = method.Parent().Name() == "Peer" // Only nodes may call Peer.
 	}
 	for _, m := range []etcdtest.Method{
 		etcdtest.Range, etcdtest.Put, etcdtest.DeleteRange, etcdtest.Txn, etcdtest.Compact, etcdtest.Watch, etcdtest.Snapshot,
@@ -227,7 +225,8 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	} {
 		succeeded["etcd "+m.Name] = false
 	}
-	require.Empty(t, slices.DeleteFunc(neverOccurred(succeeded, seeds), dialog.IsOccasion), "no run has exercised these calls: add them to a workload or a dialog")
+	// This runs in a cleanup, where FailNow would suppress the report of the test.
+	assert.Empty(t, slices.DeleteFunc(neverOccurred(succeeded, seeds), dialog.IsOccasion), "no run has exercised these calls: add them to a workload or a dialog")
 }
 
 // requireAllConditionsMet fails for each field that no dialog has sent or received, and for each

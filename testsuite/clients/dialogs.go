@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// dialogDriver holds short dialogs through Redis, Store and KV while the faults are active. Each has
-// keys of its own, so its model predicts every response up to the first unknown outcome.
+// dialogDriver holds short dialogs through Redis, Store and KV while the faults are active. Each
+// has keys of its own, so its model predicts every response up to the first unknown outcome.
 type dialogDriver struct{ *Run }
 
 var underFaults = &dialog.Condition{Name: "faults are active", Faults: true}

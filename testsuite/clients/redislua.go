@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
-// luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the command in
-// the remaining arguments.
+// luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the command
+// in the remaining arguments.
 const luaCompareAndSet = `local value = redis.call('GET', KEYS[1])
 if value == ARGV[1] then redis.call(unpack(ARGV, 2)) end
 return value`

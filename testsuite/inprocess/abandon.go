@@ -33,7 +33,7 @@ func abandonCalls(ctx context.Context, r *Run, s *rand.Rand, check func(*Node)) 
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	machine := r.Cluster.NewClient(secure.Operator, "impatient")
-	c, err := dialUnlimited(ctx, machine, "")
+	c, err := dialUnlimited(ctx, machine)
 	if err != nil {
 		return
 	}

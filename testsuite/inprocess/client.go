@@ -1,9 +1,14 @@
 package inprocess
 
 import (
+	"bufio"
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -12,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 )
 
@@ -21,6 +27,9 @@ type Client struct {
 	Net *memnet.Process
 	// TLSDir has the client's certificate. It is "" if the cluster is insecure.
 	TLSDir string
+
+	// token is the credential of a client without a certificate, and tokenFile contains it.
+	token, tokenFile string
 
 	cluster *Cluster
 	ip      netip.Addr
@@ -46,6 +55,21 @@ func (c *Cluster) NewClient(role secure.Role, name string) *Client {
 	return cl
 }
 
+// useToken replaces the client's certificate by a token. It must precede the first connection.
+func (c *Client) useToken(token string) error {
+	c.TLSDir = c.cluster.run.TempDir()
+	c.token, c.tokenFile = token, filepath.Join(c.TLSDir, "token")
+	c.secure = sync.OnceValues(c.loadCredentials)
+	return errors.Join(os.WriteFile(filepath.Join(c.TLSDir, secure.CAFile), c.cluster.PKI.CA.Certificate, 0o600),
+		os.WriteFile(c.tokenFile, []byte(token+"\n"), 0o600))
+}
+
+// loadCredentials reads the credentials of a client that does not follow changes of its files.
+func (c *Client) loadCredentials() (*dial.Secure, error) {
+	credentials, err := secure.LoadClient(c.TLSDir, c.tokenFile)
+	return &dial.Secure{Credentials: credentials}, err
+}
+
 // Config returns the configuration of a Go client on this machine.
 func (c *Client) Config() client.Config {
 	s := &c.cluster.Plan.Settings
@@ -53,7 +77,7 @@ func (c *Client) Config() client.Config {
 	c.cluster.Plan.Limits.ApplyToClient(&bounds)
 	return client.Config{
 		MaxValue: bounds.MaxValue, MaxBatch: bounds.MaxBatch, MaxOutstanding: bounds.MaxOutstanding, MaxQueued: bounds.MaxQueued,
-		Endpoints: c.cluster.Endpoints(), Dialer: c.Net.Dial, TLSDir: c.TLSDir,
+		Endpoints: c.cluster.Endpoints(), Dialer: c.Net.Dial, TLSDir: c.TLSDir, TokenFile: c.tokenFile,
 		AttemptTimeout: s.AttemptTimeout, RequestTimeout: s.OperationTimeout,
 		SessionWindow: s.SessionWindow, KeepAlive: s.SessionTTL / 4, MaxClockDrift: c.cluster.clientDrift(),
 	}
@@ -70,5 +94,33 @@ func (c *Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 
 // DialGRPC returns a connection to a node, which the caller must close.
 func (c *Client) DialGRPC(n *Node) (*grpc.ClientConn, error) {
-	return dial.Node(n.Address(), c.Dial, c.cluster.run.notingCalls()...)
+	options := c.cluster.run.notingCalls()
+	if c.token != "" {
+		options = append(options, grpc.WithPerRPCCredentials(bearer(c.token)))
+	}
+	return dial.Node(n.Address(), c.Dial, options...)
+}
+
+// bearer sends a token with each gRPC call.
+type bearer string
+
+func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{"authorization": "Bearer " + string(b)}, nil
+}
+
+// RequireTransportSecurity is false because Client.Dial performs the handshake, and not gRPC.
+func (bearer) RequireTransportSecurity() bool { return false }
+
+// dialRedis connects to the Redis port of a node, and logs in if the client has a token.
+func (c *Client) dialRedis(ctx context.Context, n *Node) (net.Conn, error) {
+	conn, err := c.Dial(ctx, n.RedisAddress())
+	if err != nil || c.token == "" {
+		return conn, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_, _ = conn.Write(keydialog.AppendCommand(nil, "AUTH", c.token)) // The read returns the cause of an error.
+	if reply, err := bufio.NewReader(conn).ReadString('\n'); reply != "+OK\r\n" {
+		return nil, errors.Join(fmt.Errorf("AUTH returns %q", reply), err, conn.Close())
+	}
+	return conn, nil
 }

@@ -137,7 +137,7 @@ func overtakeRange(ctx context.Context, n *Node, from *Client) error {
 // that has deleted keys must not be reported as not applied.
 func interruptRangeDeletes(ctx context.Context, n *Node, from *Client) error {
 	const deletes, keys = 6, 12 * crampedStep
-	c, err := dialUnlimited(ctx, from, "")
+	c, err := dialUnlimited(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func interruptRepeatedLocks(ctx context.Context, n *Node, from *Client) error {
 // stopDuringWrite stops a node whose own client gets the result of a write too late. In a larger
 // cluster such a node is usually cut off first, which ends the call in another way.
 func stopDuringWrite(ctx context.Context, n *Node, from *Client, late *atomic.Bool) error {
-	c, err := dialUnlimited(ctx, from, "")
+	c, err := dialUnlimited(ctx, from)
 	if err != nil {
 		return err
 	}

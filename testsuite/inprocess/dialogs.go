@@ -3,6 +3,7 @@ package inprocess
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
@@ -100,7 +101,7 @@ func (e *execution) converse() {
 	c := &conversation{Run: e.Run, session: &dialog.Session{Recorder: e.Run, Rand: s, Condition: calm}, script: e.Stream("dialogs/script")}
 	// Nodes that measure their disks take much longer to start.
 	c.measuresDisks = c.script.IntN(5) < 2
-	c.primary = c.newSite(ctx, e.Plan)
+	c.primary = c.newSite(ctx, "calm", e.Plan)
 	e.Cluster, e.Operator = c.primary.Cluster, c.primary.operator.machine
 	c.commands = &clidialog.Dialog{Session: c.session, Site: c.primary.Site, Dir: e.TempDir()}
 	c.play(ctx)
@@ -229,7 +230,11 @@ func (c *conversation) restoreOrUpdate(ctx context.Context) {
 	if c.session.Ended() {
 		return
 	}
-	c.standby = c.newSite(ctx, drawCalmPlan(c.session.Rand, c.Plan.Seed, c.Variant.TLS, 1, 1, 2))
+	name := "standby"
+	if slices.ContainsFunc(c.primary.users, func(u restrictedUser) bool { return u.token != "" }) {
+		name = c.primary.Name // A token names its cluster.
+	}
+	c.standby = c.newSite(ctx, name, drawCalmPlan(c.session.Rand, c.Plan.Seed, c.Variant.TLS, 1, 1, 2))
 	c.standby.users = c.primary.users
 	c.restored = c.commands.Restore(ctx, c.standby.Site)
 }

@@ -146,7 +146,7 @@ func (c *etcdCrowd) addNeighbor(ctx context.Context) {
 	if !sleep.For(ctx, c.run.Plan.HealAt) {
 		return
 	}
-	own, err := dialUnlimited(ctx, c.run.Operator, "")
+	own, err := dialUnlimited(ctx, c.run.Operator)
 	if err != nil {
 		return
 	}

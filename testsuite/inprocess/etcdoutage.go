@@ -187,7 +187,7 @@ func (o *etcdOutage) watchAgain(ctx context.Context) error {
 
 // replace imports an empty keyspace, slowly enough for the node to notice if it is closed.
 func (o *etcdOutage) replace(ctx context.Context) error {
-	c, err := dialUnlimited(ctx, o.run.Operator, "")
+	c, err := dialUnlimited(ctx, o.run.Operator)
 	if err != nil {
 		return err
 	}

@@ -119,7 +119,7 @@ const importedKeyspace = "imported"
 
 // moveBack imports one of the snapshots, and requires that an export returns the same.
 func (j *snapshotJob) moveBack(ctx context.Context) error {
-	own, err := dialUnlimited(ctx, j.crowd.run.Operator, "")
+	own, err := dialUnlimited(ctx, j.crowd.run.Operator)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func abandonResponses(ctx context.Context, r *Run, s *rand.Rand) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	machine := r.Cluster.NewClient(secure.Operator, "abandoning")
-	c, err := dialUnlimited(ctx, machine, "")
+	c, err := dialUnlimited(ctx, machine)
 	if err != nil {
 		return
 	}

@@ -87,7 +87,7 @@ func (l *lostMajority) play(ctx context.Context) (err error) {
 	if len(survivors) == 0 {
 		return nil
 	}
-	if l.client, err = dialUnlimited(ctx, l.run.Operator, ""); err != nil {
+	if l.client, err = dialUnlimited(ctx, l.run.Operator); err != nil {
 		return err
 	}
 	defer l.client.Close()

@@ -43,7 +43,7 @@ func newOperated(r *Run, name string) *operated {
 // finale returns an activity that calls play while the clients are connected.
 func (o *operated) finale(play func(context.Context) error) *Activity {
 	return &Activity{Finale: func(ctx context.Context) (err error) {
-		o.native, err = dialUnlimited(ctx, o.run.Operator, "")
+		o.native, err = dialUnlimited(ctx, o.run.Operator)
 		if err != nil {
 			return err
 		}

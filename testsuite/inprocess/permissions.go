@@ -24,8 +24,8 @@ import (
 const OraclePermissions = "permissions"
 
 const (
-	// guardedKeys begins the keys that visitors write. Grants name the keys of visitedKeyspace with the
-	// same prefix, so each grant applies to all front ends.
+	// guardedKeys begins the keys that visitors write. Grants name the keys of visitedKeyspace with
+	// the same prefix, so each grant applies to all front ends.
 	guardedKeys = "etcd/" + visitedKeyspace + "/"
 	// callsPerVisitor is about how many calls a visitor and its successors make until healing.
 	callsPerVisitor = 45
@@ -305,15 +305,15 @@ func (p *permissions) restart(ctx context.Context) error {
 }
 
 // dialUnlimited returns a Go client that has the default limits, whatever the plan has drawn.
-func dialUnlimited(ctx context.Context, from *Client, tokenFile string) (*client.Client, error) {
+func dialUnlimited(ctx context.Context, from *Client) (*client.Client, error) {
 	cfg := from.Config()
-	cfg.MaxOutstanding, cfg.MaxQueued, cfg.TokenFile = 0, 0, tokenFile
+	cfg.MaxOutstanding, cfg.MaxQueued = 0, 0
 	return client.Dial(ctx, cfg)
 }
 
 // scanAll returns all keys with a prefix. It retries until ctx ends.
 func scanAll(ctx context.Context, from *Client, prefix string) (map[string]client.Pair, error) {
-	c, err := dialUnlimited(ctx, from, "")
+	c, err := dialUnlimited(ctx, from)
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ func newRevocation(r *Run) *Activity {
 	return &Activity{Finale: func(ctx context.Context) (err error) {
 		v := &revocation{run: r, operator: newOperator(r), key: fmt.Append(nil, "revoked/", s.IntN(1000))}
 		defer v.operator.close()
-		if v.client, err = dialUnlimited(ctx, r.Operator, ""); err != nil {
+		if v.client, err = dialUnlimited(ctx, r.Operator); err != nil {
 			return err
 		}
 		defer v.client.Close()

@@ -54,8 +54,8 @@ type identity struct {
 }
 
 // newSite starts a cluster, and waits until it serves.
-func (c *conversation) newSite(ctx context.Context, p *plan.Plan) *site {
-	s := &site{Cluster: c.NewCluster(fmt.Sprint("calm-", len(c.clusters)+1), p), session: c.session, identities: map[string]*identity{}}
+func (c *conversation) newSite(ctx context.Context, name string, p *plan.Plan) *site {
+	s := &site{Cluster: c.NewCluster(name, p), session: c.session, identities: map[string]*identity{}}
 	c.Logf("%s has %d nodes, the sharding %+v, and the limits %v", s.Name, p.Nodes, p.Sharding, p.Limits)
 	if c.measuresDisks && c.primary == nil {
 		s.Configure = append(s.Configure, func(_ *Node, cfg *server.Config) { cfg.DiskReserve = diskReserve })
@@ -65,7 +65,7 @@ func (c *conversation) newSite(ctx context.Context, p *plan.Plan) *site {
 		s.serveKeyspace(name)
 	}
 	s.Each(func(n *Node) { _ = n.Start() }) // Start reports its error.
-	s.operator = s.connect(ctx, secure.Operator, "operator")
+	s.operator = s.connect(ctx, secure.Operator, "operator", "")
 	s.Site = &clidialog.Site{
 		Machine: embedded.Machine{
 			Dial:        s.operator.machine.Net.Dial,
@@ -84,16 +84,22 @@ func (c *conversation) newSite(ctx context.Context, p *plan.Plan) *site {
 	return s
 }
 
-// connect returns the connections of a client, which open with their first call.
-func (s *site) connect(ctx context.Context, role secure.Role, name string) *identity {
+// connect returns the connections of a client, which open with their first call. The client has a
+// certificate unless it is given a token.
+func (s *site) connect(ctx context.Context, role secure.Role, name, token string) *identity {
 	if known := s.identities[name]; known != nil {
 		return known
 	}
 	id := &identity{machine: s.NewClient(role, name), ports: map[string]etcdEndpoints{}}
 	id.keys = &keydialog.Client{DialRedis: func(ctx context.Context, node int) (net.Conn, error) {
-		return id.machine.Dial(ctx, s.Nodes[node].RedisAddress())
+		return id.machine.dialRedis(ctx, s.Nodes[node])
 	}}
-	native, err := dialUnlimited(context.WithoutCancel(ctx), id.machine, "")
+	var err error
+	if token != "" {
+		err = id.machine.useToken(token)
+	}
+	native, failed := dialUnlimited(context.WithoutCancel(ctx), id.machine)
+	err = errors.Join(err, failed)
 	id.keys.Go, id.closers = native, append(id.closers, native.Close)
 	for _, n := range s.Nodes {
 		conn, failed := id.machine.DialGRPC(n)
@@ -101,6 +107,7 @@ func (s *site) connect(ctx context.Context, role secure.Role, name string) *iden
 		id.keys.Conns, id.closers = append(id.keys.Conns, conn), append(id.closers, conn.Close)
 		for _, keyspace := range dialogKeyspaces {
 			port := dialEtcd(n.keyspaceAddress(keyspace), id.machine.Dial)
+			port.Token = token
 			s.run.drawTransport(&port, n, keyspace)
 			id.ports[keyspace] = append(id.ports[keyspace], port)
 		}

@@ -24,7 +24,9 @@ import (
 
 // restrictedUser is a user with its grants for the keys and for the first keyspace.
 type restrictedUser struct {
-	name           string
+	name string
+	// token is "" if the user has a certificate.
+	token          string
 	keys, keyspace grants
 }
 
@@ -55,11 +57,17 @@ func (s *site) addUsers(ctx context.Context) {
 	}
 	keyspace := "etcd/" + dialogKeyspaces[0]
 	for _, name := range []string{"first", "second"} {
-		s.users = append(s.users, restrictedUser{
+		u := restrictedUser{
 			name:     name,
 			keys:     draw(name, "", keyspace+"-2/", append([]string{dialogPrefix}, keydialog.GrantedPrefixes(dialogPrefix)...)...),
 			keyspace: draw(name, keyspace+"/", "~unused", "", "a", "b", "c", "d"),
-		})
+		}
+		var tokens []string
+		for range dialog.Pick(s.session, 0, 0, 0, 1, 3) {
+			tokens = append(tokens, strings.TrimSpace(s.operate(ctx, "access", "token", name)))
+			u.token = dialog.Pick(s.session, tokens[max(len(tokens)-2, 0):]...) // The two newest are valid.
+		}
+		s.users = append(s.users, u)
 	}
 }
 
@@ -69,22 +77,29 @@ func (s *site) grant(ctx context.Context, name, prefix string, p dialog.Permissi
 	if p == 0 {
 		args = []string{"access", "revoke", name, "--prefix", prefix}
 	}
-	if result := s.Machine.Run(ctx, nil, args...); result.Code != embedded.OK && ctx.Err() == nil {
+	s.operate(ctx, args...)
+}
+
+// operate runs a command that must succeed, and returns its output.
+func (s *site) operate(ctx context.Context, args ...string) string {
+	result := s.Machine.Run(ctx, nil, args...)
+	if result.Code != embedded.OK && ctx.Err() == nil {
 		s.session.Violate("command/exit", "holdfast %q exits with %d: %s", args, result.Code, result.Stderr)
 	}
+	return string(result.Stdout)
 }
 
 // restrict lets each of the users make all calls.
 func (s *site) restrict(ctx context.Context) {
 	keyspace := s.Keyspaces[dialogKeyspaces[0]]
 	for _, u := range s.users {
-		id := s.connect(ctx, secure.User, u.name)
+		id := s.connect(ctx, secure.User, u.name, u.token)
 		s.takeTurn(ctx, u.name, u.keys, s.Keys, id, func(id *identity) { s.Keys.Client = id.keys })
 		s.takeTurn(ctx, u.name, u.keyspace, keyspace, id, func(id *identity) { keyspace.Ports = id.ports[dialogKeyspaces[0]] })
 		s.callAllMethods(ctx, secure.User, id)
 	}
 	if s.PKI != nil {
-		s.callAllMethods(ctx, secure.Viewer, s.connect(ctx, secure.Viewer, "viewer"))
+		s.callAllMethods(ctx, secure.Viewer, s.connect(ctx, secure.Viewer, "viewer", ""))
 	}
 }
 
@@ -126,8 +141,8 @@ func (s *site) takeTurn(ctx context.Context, name string, g grants, d restrictab
 	}
 }
 
-// viewerMethods are all that a viewer may call. Those of KV authorize each request, and give it only
-// the routing table.
+// viewerMethods are all that a viewer may call. Those of KV authorize each request, and give it
+// only the routing table.
 var viewerMethods = []string{
 	kvpb.Cluster_Status_FullMethodName, kvpb.Cluster_Placement_FullMethodName, kvpb.Cluster_Recent_FullMethodName,
 	kvpb.KV_Do_FullMethodName, kvpb.KV_Stream_FullMethodName,

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
@@ -30,8 +27,7 @@ type visitor struct {
 	random *rand.Rand
 	who    access.Principal
 	// machine has the certificate, or only the CA if the visitor has a secret.
-	machine   *Client
-	tokenFile string
+	machine *Client
 	// node is the node that it calls, or nil if its client chooses the nodes.
 	node *Node
 	// connected is set for clients that may remember a rejected connection.
@@ -91,24 +87,15 @@ func (v *visitor) hasPassword() bool { return passwordHashes[v.who.Secret] != ni
 func (v *visitor) install() error {
 	c := v.run.Cluster
 	v.machine = &Client{Net: v.run.Operator.Net, cluster: c}
-	var err error
-	if v.who.Secret == "" {
-		v.machine.TLSDir = c.PKI.Dir(secure.Role(v.who.Role), v.who.Name.Name)
-	} else {
-		token := v.who.Secret
-		if v.hasPassword() { // the file is only needed to load a directory without a certificate
-			token = secure.NewToken(c.Name)
-		}
-		v.machine.TLSDir = v.run.TempDir()
-		v.tokenFile = filepath.Join(v.machine.TLSDir, "token")
-		err = errors.Join(os.WriteFile(filepath.Join(v.machine.TLSDir, secure.CAFile), c.PKI.CA.Certificate, 0o600),
-			os.WriteFile(v.tokenFile, []byte(token+"\n"), 0o600))
+	switch {
+	case v.hasPassword(): // the token is only needed to load a directory without a certificate
+		return v.machine.useToken(secure.NewToken(c.Name))
+	case v.who.Secret != "":
+		return v.machine.useToken(v.who.Secret)
 	}
-	v.machine.secure = sync.OnceValues(func() (*dial.Secure, error) {
-		credentials, err := secure.LoadClient(v.machine.TLSDir, v.tokenFile)
-		return &dial.Secure{Credentials: credentials}, err
-	})
-	return err
+	v.machine.TLSDir = c.PKI.Dir(secure.Role(v.who.Role), v.who.Name.Name)
+	v.machine.secure = sync.OnceValues(v.machine.loadCredentials)
+	return nil
 }
 
 // closeOnLeaving closes a connection when the visitor leaves.
@@ -206,8 +193,8 @@ func (v *visitor) onKey(what string, p access.Permission, do func(ctx context.Co
 	}
 }
 
-// watch returns the action that starts the visitor's only watch, which follow runs until its context
-// ends.
+// watch returns the action that starts the visitor's only watch, which follow runs until its
+// context ends.
 func (v *visitor) watch(what string, follow func(ctx context.Context, c *guardedCall, prefix []byte)) action {
 	return func(context.Context) {
 		// A small limit leaves only room for the watches of the plan.

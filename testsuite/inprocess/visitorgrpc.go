@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -35,15 +34,12 @@ func (v *visitor) dialGRPC() (*grpc.ClientConn, error) {
 	if err := v.install(); err != nil {
 		return nil, err
 	}
+	if v.who.Secret != "" && v.random.IntN(10) == 0 {
+		v.who, v.machine.token = access.Principal{}, "" // it has neither a certificate nor a token
+	}
 	conn, err := v.machine.DialGRPC(v.node)
 	if err != nil {
 		return nil, err
-	}
-	if v.who.Secret != "" && v.random.IntN(10) == 0 {
-		v.who = access.Principal{} // it has neither a certificate nor a token
-	}
-	if v.who.Secret != "" {
-		v.lasts = metadata.AppendToOutgoingContext(v.lasts, "authorization", "Bearer "+v.who.Secret)
 	}
 	v.closeOnLeaving(conn.Close)
 	return conn, nil
@@ -99,7 +95,7 @@ func connectGo(v *visitor) ([]action, error) {
 	if err := v.install(); err != nil {
 		return nil, err
 	}
-	c, err := dialUnlimited(v.lasts, v.machine, v.tokenFile)
+	c, err := dialUnlimited(v.lasts, v.machine)
 	if err != nil {
 		return nil, err
 	}

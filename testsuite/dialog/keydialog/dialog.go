@@ -144,7 +144,8 @@ func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
 	d.denyWaiters(ctx)
 }
 
-// CloseWithdrawn ends the watches that have lost their permissions, which may then be granted again.
+// CloseWithdrawn ends the watches that have lost their permissions, which may then be granted
+// again.
 func (d *Dialog) CloseWithdrawn(ctx context.Context) {
 	d.settleMirrors(ctx)
 	d.closeMirrors((*mirror).isWithdrawn)
@@ -162,9 +163,12 @@ func GrantedPrefixes(prefix string) (all []string) {
 	return append(all, lockKeys(prefix+"a"), lockKeys(prefix+"b"))
 }
 
-// key draws one of a few keys. Some begin with others, some have the same tag, and some have a
-// byte that has a meaning in patterns.
+// key draws one of a few keys. Some begin with others, some have the same tag, some have a byte
+// that has a meaning in patterns, and one is as long as a key may be.
 func (d *Dialog) key() string {
+	if !d.Condition.Faults && d.OneIn(40) {
+		return d.Prefix + strings.Repeat("d", maxKey-len(d.Prefix))
+	}
 	special := "c" + dialog.Pick(d.Session, "*", "*", "?", "[", "]", "^", "-", `\`)
 	return d.Prefix + dialog.Pick(d.Session, "a", "a", "a\x00", "a\xff", "b", "b", "b{t}", "c{t}", special, "d")
 }
@@ -175,6 +179,9 @@ const smallValue = 4 << 10
 func (d *Dialog) value() string {
 	// Plans with faults may have small limits, at which the model does not predict the errors.
 	if !d.Condition.Faults && d.OneIn(40) {
+		if d.OneIn(16) {
+			return strings.Repeat("v", maxValue)
+		}
 		return strings.Repeat("large", smallValue/4)
 	}
 	return dialog.Pick(d.Session, "", "0", "1", "-7", "42", "007", "1.5", "text", fmt.Sprint(d.Rand.Uint32()), fmt.Sprint(int64(math.MaxInt64)))

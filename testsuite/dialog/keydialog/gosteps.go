@@ -98,7 +98,8 @@ func (d *Dialog) listPieces(ctx context.Context, prefix []byte, reverse bool) (p
 		if size-len(last.Key)-len(last.Value) >= spec.MaxBytes || res.More && size < spec.MaxBytes {
 			d.Violate("go/list", "a list of %+v has %d pairs with %d bytes, and more (%t)", spec, len(res.Pairs), size, res.More)
 		}
-		if pairs = append(pairs, res.Pairs...); !res.More {
+		pairs = append(pairs, res.Pairs...)
+		if !res.More {
 			return pairs, nil
 		}
 		if reverse {
@@ -134,7 +135,8 @@ func (d *Dialog) listInTxn(ctx context.Context, prefix []byte, reverse bool) (pa
 	abort := dialog.Pick(d.Session, nil, errors.New("the function of the transaction fails"))
 	err := d.Go.Txn(ctx, func(tx *client.Tx) error {
 		res, err := tx.List(client.ListSpec{Prefix: prefix, Reverse: reverse})
-		if pairs = res.Pairs; err != nil || abort == nil {
+		pairs = res.Pairs
+		if err != nil || abort == nil {
 			return err
 		}
 		for _, p := range pairs {

@@ -171,6 +171,8 @@ func (d *Dialog) removePlace(ctx context.Context, name, lease string) {
 
 // predictLock predicts a call of Lock that does not have to wait.
 func (p *prediction) predictLock(in *storepb.LockRequest, got *storepb.LockResponse) *storepb.LockResponse {
+	const maxLockValue = 64 << 10
+	p.failIf(len(in.Value) > maxLockValue, codes.InvalidArgument)
 	p.failIf(p.lease(in.Lease) == 0, codes.NotFound)
 	return p.acquire(in, got)
 }

@@ -85,15 +85,15 @@ func (x *execution) put(key string, e Entry) {
 func (x *execution) demand() *dialog.Demand {
 	for _, key := range x.stored {
 		if e, found := x.keys.Get(key); found {
-			x.Grows = max(x.Grows, leastGrowth(e))
+			x.Grows = max(x.Grows, leastGrowth(key, e))
 		}
 	}
 	return &x.Demand
 }
 
 // leastGrowth returns the class of a put if it has a condition.
-func leastGrowth(e Entry) dialog.Growth {
-	if e.TTL != 0 && len(e.Value) < smallValue {
+func leastGrowth(key string, e Entry) dialog.Growth {
+	if e.TTL != 0 && len(key)+len(e.Value) <= smallValue {
 		return dialog.SmallGrowth
 	}
 	return dialog.BulkGrowth
@@ -311,7 +311,7 @@ func (x *execution) set(key, value string, args []string) any {
 	switch {
 	case x.nested || next.TTL == elapsed || has["XX"]:
 	case has["NX"]:
-		x.MayGrow = leastGrowth(next)
+		x.MayGrow = leastGrowth(key, next)
 	default:
 		x.Grows = dialog.BulkGrowth
 	}
@@ -326,7 +326,6 @@ func (x *execution) set(key, value string, args []string) any {
 
 // overwrite executes APPEND and SETRANGE.
 func (x *execution) overwrite(key string, args []string) any {
-	const maxValue = 1 << 20
 	e, found := x.keys.Get(key)
 	at, text := int64(len(e.Value)), args[len(args)-1]
 	if len(args) > 1 {

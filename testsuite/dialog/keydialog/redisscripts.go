@@ -29,8 +29,8 @@ return replies
 const (
 	// catchErrors returns the errors of commands among their replies.
 	catchErrors = "catch"
-	// ExactSums does that too, and returns the sum of an increment as a string, because Lua would round
-	// it to 53 bits.
+	// ExactSums does that too, and returns the sum of an increment as a string, because Lua would
+	// round it to 53 bits.
 	ExactSums = "exact"
 	// StopAtError raises an error at the first command that fails. The earlier writes stay.
 	StopAtError = "stop"

@@ -140,7 +140,8 @@ func invoke[In, Out any](ctx context.Context, store storepb.StoreClient, method 
 	return out, result{err, NotApplied(trailer)}
 }
 
-// NotApplied reports whether the trailer of a failed call of Store says that it has changed nothing.
+// NotApplied reports whether the trailer of a failed call of Store says that it has changed
+// nothing.
 func NotApplied(trailer metadata.MD) bool {
 	return slices.Contains(trailer.Get("holdfast-outcome"), "not-applied")
 }

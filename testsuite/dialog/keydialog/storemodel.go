@@ -39,7 +39,7 @@ func (p *prediction) failIf(fails bool, code codes.Code) {
 	}
 }
 
-const maxKey = 4 << 10
+const maxKey, maxValue = 4 << 10, 1 << 20
 
 // key checks a key for which the call needs a permission.
 func (p *prediction) key(key []byte, needs dialog.Permission) string {

@@ -155,7 +155,8 @@ func (d *Dialog) checkTrespass(req *kvpb.Request, resp *kvpb.Response) error {
 	return nil
 }
 
-// undo deletes the keys that a request may rightly have written, so that the model knows them again.
+// undo deletes the keys that a request may rightly have written, so that the model knows them
+// again.
 func (d *Dialog) undo(ctx context.Context, req *kvpb.Request) {
 	for _, op := range req.Ops {
 		if key := string(op.Key); req.Kind == kvpb.RequestKind_WRITE && d.Condition.Permits(dialog.Key(dialog.Write, key)) {
