@@ -138,10 +138,24 @@ func (d *Dialog) leave(ctx context.Context, leaves func(node int) bool) {
 // wait for a lock and have lost its permissions must be denied. Watches may stay open for as long
 // as they reveal nothing.
 func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
+	// Few of the calls of a round are still open at its end.
+	for _, begin := range []func(context.Context){d.grantLease, d.lock, d.lock, d.grantLease, d.lock, d.lock, d.watch} {
+		begin(ctx)
+		d.settleLocks(ctx)
+	}
 	d.settleMirrors(ctx)
 	withdraw()
 	d.withdrawn = true
 	d.denyWaiters(ctx)
+	// The watched keys change before the client's next call, which might remind a node to check.
+	d.asOperator(func() {
+		for _, m := range d.mirrors {
+			if lost := slices.DeleteFunc(m.ranges(), func(r dialog.Need) bool { return m.condition.Permits(r) }); len(lost) > 0 {
+				d.Put(ctx, dialog.Pick(d.Session, lost...).From)
+			}
+		}
+	})
+	d.settleMirrors(ctx)
 }
 
 // CloseWithdrawn ends the watches that have lost their permissions, which may then be granted

@@ -165,8 +165,8 @@ func (d *Dialog) apply(m *mirror, e *storepb.Event) error {
 		m.partial = m.partial || !m.request.InitialState
 	case !m.watches(key) || e.Kind == storepb.Event_KIND_UNSPECIFIED:
 		return errors.New("it has not asked for that")
-	case m.isWithdrawn():
-		return errors.New("it has lost its permissions")
+	case !m.condition.Permits(dialog.Key(dialog.Read, key)):
+		return errors.New("it has lost the permission for that key")
 	case last != nil && (e.Version <= last.Version || e.Group != last.Group):
 		return fmt.Errorf("the last event of that key was {%.300v}", last)
 	default:

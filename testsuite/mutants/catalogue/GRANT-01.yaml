@@ -4,8 +4,8 @@ id: GRANT-01
 title: an open watch keeps receiving changes after its permission was revoked
 origin: external
 source: "redis/redis#11992"
-testbed: in-process
-oracles: [permissions/leak]
+testbed: dialogs
+oracles: [dialog]
 edits:
   - package: kv/auth
     func: Call.Amend
