@@ -1,11 +1,11 @@
-# About two runs in five find it, since the scheduler decides which responses share a batch.
+# TestFloodOfReadsIsPartlyServed shows the effect, but only if many responses are ready at once.
 id: OVERLOAD-31
 title: a batch of responses is so large that its node seems silent on a slow link
 origin: own
 source: "Holdfast c365d486"
 directed:
-  package: ./testsuite/inprocess
-  run: TestFloodOfReadsIsPartlyServed
+  package: ./kv/grpcio
+  run: TestStreamBoundsMessages
 edits:
   - package: kv/grpcio
     func: NewKV
