@@ -101,11 +101,12 @@ func (c *Client) DialGRPC(n *Node) (*grpc.ClientConn, error) {
 	return dial.Node(n.Address(), c.Dial, options...)
 }
 
-// bearer sends a token with each gRPC call.
+// bearer sends a token with each gRPC call. Unlike dial.Secure.TokenOptions, it never repeats a
+// rejected call, so that the oracles see each denial.
 type bearer string
 
 func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	return map[string]string{"authorization": "Bearer " + string(b)}, nil
+	return map[string]string{dial.TokenKey: dial.TokenScheme + string(b)}, nil
 }
 
 // RequireTransportSecurity is false because Client.Dial performs the handshake, and not gRPC.
