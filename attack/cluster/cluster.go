@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"time"
 	"cmp"
 	"context"
 	"errors"
@@ -209,6 +210,11 @@ func (c *Cluster) Output(id uint64) string {
 		return ""
 	}
 	return n.log.Tail()
+}
+
+// OutputBetween returns the last lines that a node has printed between two times.
+func (c *Cluster) OutputBetween(id uint64, from, to time.Time) string {
+	return c.nodes[id-1].log.Between(from, to)
 }
 
 func (c *Cluster) node(id uint64) (*node, error) {

@@ -36,6 +36,9 @@ type Config struct {
 	WorkDir string
 	// Program describes a node. New calls it once for each node, with the layout of all nodes.
 	Program func(id uint64, nodes []Layout) (Program, error)
+	// ExpectedExits are exit statuses, and parts of a node's last output. A node that exits with
+	// one of them is started again, as a supervisor would do.
+	ExpectedExits []string
 	// Course records the starts, exits and pauses of the nodes.
 	Course *course.Course
 }
@@ -64,4 +67,6 @@ type Program struct {
 	Files map[string]string
 	// Start are the node's servers, which run side by side. If one exits, the node has died.
 	Start []string
+	// Restart replaces Start after the very first start, unless it is empty.
+	Restart []string
 }

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+	"path/filepath"
 	"bytes"
 	"context"
 	"errors"
@@ -21,10 +23,10 @@ type victim struct {
 }
 
 // Corrupt flips a bit in one of the files of a node that is down, or truncates the file, as the
-// seed chooses. It describes the damage, or returns "" if the node has no data. It spares
-// Program.Files, and files with several hard links, since one of those may be outside the node's
-// directory (CLUSTER-5).
-func (c *Cluster) Corrupt(_ context.Context, id uint64, seed uint64) (damage string, err error) {
+// seed chooses. Unless pattern is empty, the file's name or relative path matches it. Corrupt
+// describes the damage, or returns "" if there is no such file. It spares Program.Files, and files
+// with several hard links, since one of those may be outside the node's directory (CLUSTER-5).
+func (c *Cluster) Corrupt(_ context.Context, id uint64, seed uint64, pattern string) (damage string, err error) {
 	err = c.act(id, "corrupting", func(n *node) error {
 		if c.lifeOf(n) != nil {
 			return errRunning
@@ -35,7 +37,12 @@ func (c *Cluster) Corrupt(_ context.Context, id uint64, seed uint64) (damage str
 		}
 		defer root.Close()
 		random := rand.New(rand.NewPCG(seed, 0))
-		v, err := chooseVictim(root, n.dataFiles(), random)
+		names := slices.DeleteFunc(n.dataFiles(), func(name string) bool {
+			byPath, _ := filepath.Match(pattern, name)
+			byName, _ := filepath.Match(pattern, filepath.Base(name))
+			return pattern != "" && !byPath && !byName
+		})
+		v, err := chooseVictim(root, names, random)
 		if v == nil {
 			return err
 		}

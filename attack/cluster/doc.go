@@ -16,15 +16,15 @@
 //	           relay, to the named TCP ports of the other nodes.
 //	CLUSTER-2  Dial only connects to the cluster's own nodes. If it fails, nothing was sent.
 //	CLUSTER-3  A fault reaches all processes of a node, and a method that returns nil took effect.
-//	CLUSTER-4  Exits lists exactly the nodes that ended without Kill, LosePower or Close.
+//	CLUSTER-4  Exits lists exactly the nodes that ended without Kill, Stop, LosePower or Close.
 //	CLUSTER-5  Wipe and Corrupt change nothing outside the node's directory, and follow no link.
 //	CLUSTER-6  If the caller dies before Close, even by SIGKILL, all processes, sockets, mounts and
 //	           data directories are removed. The logs remain.
 //
 // # Limits
 //
-// UDP is not relayed. A connection to the public address of a node that is down is accepted and
-// then reset; only Dial reports the refusal. With Proxy, a connection that its sender has already
+// UDP is not relayed. A connection to a node that runs but does not listen is accepted and then
+// reset; only Dial reports the refusal. With Proxy, a connection that its sender has already
 // closed when the relay looks it up counts as a client's, and so passes a partition. Also with
 // Proxy, nodes share the host's /dev/shm and System V IPC, where a killed server may leave objects.
 // Files that a server writes outside its directory are never removed.

@@ -22,8 +22,12 @@ type life struct {
 	network *sandbox.Network
 	peers   []net.Listener
 	began   time.Time
-	// reached is set once a connection to the node has succeeded.
-	reached atomic.Bool
+	// reached is set once a connection to the node has succeeded, and visited once a client's has.
+	reached, visited atomic.Bool
+	// supervised is set if the life follows an expected exit. stopping is set once it is asked to
+	// end.
+	supervised bool
+	stopping   atomic.Bool
 	// doom names the fault that is killing the node. It and serving are guarded by Cluster.mu.
 	doom    string
 	serving bool
@@ -49,45 +53,64 @@ func (c *Cluster) command(n *node, commands ...string) process.Command {
 // Start starts a node that is down. It does not wait until the node serves.
 func (c *Cluster) Start(ctx context.Context, id uint64) error {
 	return c.act(id, "starting", func(n *node) error {
-		if ctx.Err() != nil {
+		switch l := c.lifeOf(n); {
+		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case l == nil:
+			return c.start(n, false)
+		case l.supervised:
+			return nil // The supervisor was quicker.
 		}
-		if c.lifeOf(n) != nil {
-			return errors.New("it is already running")
-		}
-		l := &life{began: time.Now(), over: make(chan struct{})}
-		cmd := c.command(n, n.program.Start...)
-		cmd.Disk, cmd.Clock = n.disk, n.clock
-		n.starts++
-		if cmd.Isolation != nil {
-			// The IDs in the PID files of recent starts then belong to no process.
-			cmd.Isolation.FirstPID = 64 * (1 + n.starts%8)
-			cmd.Isolation.Prepare = func(network *sandbox.Network) error { return c.connectPeers(n, l, network) }
-		}
-		if err := c.handOverPorts(n); err != nil {
-			return err
-		}
-		if n.starts > 1 {
-			n.log.Note("start number %d", n.starts)
-		}
-		n.starting.Lock()
-		defer n.starting.Unlock()
-		var err error
-		if l.group, err = process.Spawn(cmd); err != nil {
-			closeAll(l.peers)
-			return err
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		n.life = l
-		c.cfg.Course.Add(events.Event{Kind: events.Up, Node: int(id)})
-		go c.watch(n, l)
+		return errors.New("it is already running")
+	})
+}
+
+func (c *Cluster) start(n *node, supervised bool) error {
+	l := &life{began: time.Now(), supervised: supervised, over: make(chan struct{})}
+	commands := n.program.Start
+	if n.starts > 0 && len(n.program.Restart) > 0 {
+		commands = n.program.Restart
+	}
+	cmd := c.command(n, commands...)
+	cmd.Disk, cmd.Clock = n.disk, n.clock
+	n.starts++
+	if cmd.Isolation != nil {
+		// The IDs in the PID files of recent starts then belong to no process.
+		cmd.Isolation.FirstPID = 64 * (1 + n.starts%8)
+		cmd.Isolation.Prepare = func(network *sandbox.Network) error { return c.connectPeers(n, l, network) }
+	}
+	if err := c.handOverPorts(n); err != nil {
+		return err
+	}
+	if n.starts > 1 {
+		n.log.Note("%s %d", startNote, n.starts)
+	}
+	n.starting.Lock()
+	defer n.starting.Unlock()
+	var err error
+	if l.group, err = process.Spawn(cmd); err != nil {
+		closeAll(l.peers)
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n.life = l
+	c.net.SetDown(n.ID, false)
+	c.cfg.Course.Add(events.Event{Kind: events.Up, Node: int(n.ID)})
+	go c.watch(n, l, n.starts)
+	return nil
+}
+
+// Replace sets the commands with which a node is started from now on.
+func (c *Cluster) Replace(id uint64, commands []string) error {
+	return c.act(id, "changing the commands of", func(n *node) error {
+		n.program.Restart = commands
 		return nil
 	})
 }
 
-// watch records the end of a life.
-func (c *Cluster) watch(n *node, l *life) {
+// watch records the end of a life, which began with the given start.
+func (c *Cluster) watch(n *node, l *life, start int) {
 	defer close(l.over)
 	<-l.group.Done()
 	closeAll(l.peers)
@@ -95,15 +118,21 @@ func (c *Cluster) watch(n *node, l *life) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A node may exit by itself just before it would have been killed.
-	if !l.group.Killed() {
+	if !l.group.Killed() && !l.stopping.Load() {
 		l.doom = ""
 	}
 	how := l.doom
 	if how == "" {
 		how = "it ended: " + l.group.Status()
-		c.exits = append(c.exits, process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, At: time.Now(), Excuse: n.excuse()})
+		exit := process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, At: time.Now(), Excuse: n.excuse()}
+		if c.expects(exit) {
+			exit.Excuse = process.Expected
+			go c.supervise(n, start)
+		}
+		c.exits = append(c.exits, exit)
 	}
 	c.cfg.Course.Add(events.Event{Kind: events.Down, Node: int(n.ID), Name: how})
+	c.net.SetDown(n.ID, true)
 	n.life = nil
 }
 
@@ -134,6 +163,12 @@ func (c *Cluster) Served(id uint64, began time.Time) {
 	if first && n.disk != nil {
 		n.disk.Serving()
 	}
+}
+
+// Visited reports whether a node has accepted a client's connection since its last start.
+func (c *Cluster) Visited(id uint64) bool {
+	l := c.lifeOf(c.nodes[id-1])
+	return l != nil && l.visited.Load()
 }
 
 // Serving returns the IDs of the nodes that have served since their last start.
@@ -173,6 +208,25 @@ func (c *Cluster) kill(n *node, doom string) error {
 		return ErrDown
 	}
 	return err
+}
+
+// Stop asks the servers of a node to end with SIGTERM, and returns when they are gone. If ctx ends
+// first, it kills them, and reports that the stop was not graceful.
+func (c *Cluster) Stop(ctx context.Context, id uint64) (graceful bool, err error) {
+	err = c.act(id, "stopping", func(n *node) error {
+		l := c.condemn(n, "SIGTERM")
+		if l == nil {
+			return ErrDown
+		}
+		l.stopping.Store(true)
+		n.log.Note("SIGTERM")
+		l.group.Terminate()
+		graceful = l.group.Wait(ctx) == nil
+		<-l.over
+		_ = c.reclaimPorts(n) // The next start tries again, and reports a failure.
+		return nil
+	})
+	return graceful, err
 }
 
 // Pause stops all processes of a node until Resume or Kill.

@@ -20,6 +20,7 @@ func closeAll(listeners []net.Listener) {
 
 // openPorts chooses the addresses of a node, and lets the relay serve the public ones.
 func (c *Cluster) openPorts(n *node) error {
+	c.net.SetDown(n.ID, true)
 	for _, name := range c.cfg.Ports {
 		public, err := c.cfg.PortRange.reserve()
 		if err != nil {
@@ -32,9 +33,9 @@ func (c *Cluster) openPorts(n *node) error {
 				return errors.Join(err, public.Close())
 			}
 			n.reserved, address.Listen = append(n.reserved, own), own.Addr().String()
-			c.net.Forward(n.ID, public, c.dialer(n, address))
+			c.net.Forward(n.ID, public, c.dialer(n, address, true))
 		} else {
-			c.net.ForwardLink(relay.Link{From: relay.Outside, To: n.ID}, public, c.dialer(n, address))
+			c.net.ForwardLink(relay.Link{From: relay.Outside, To: n.ID}, public, c.dialer(n, address, true))
 		}
 		n.Ports[name] = address
 	}
@@ -85,14 +86,15 @@ func (c *Cluster) connectPeers(n *node, l *life, network *sandbox.Network) error
 				return err
 			}
 			l.peers = append(l.peers, listener)
-			c.net.ForwardLink(relay.Link{From: n.ID, To: peer.ID}, listener, c.dialer(peer, address))
+			c.net.ForwardLink(relay.Link{From: n.ID, To: peer.ID}, listener, c.dialer(peer, address, false))
 		}
 	}
 	return nil
 }
 
-// dialer connects to a port of a node, bypassing the relay.
-func (c *Cluster) dialer(n *node, address Address) relay.Dialer {
+// dialer connects to a port of a node, bypassing the relay. forClients is set if it may
+// connect on behalf of a client.
+func (c *Cluster) dialer(n *node, address Address, forClients bool) relay.Dialer {
 	return func(ctx context.Context) (conn net.Conn, err error) {
 		l := c.lifeOf(n)
 		switch {
@@ -105,6 +107,7 @@ func (c *Cluster) dialer(n *node, address Address) relay.Dialer {
 		}
 		if err == nil {
 			l.reached.Store(true)
+			l.visited.CompareAndSwap(false, forClients)
 		}
 		return conn, err
 	}
@@ -122,7 +125,7 @@ func (c *Cluster) Dial(ctx context.Context, address string) (net.Conn, error) {
 			if a.Public != public {
 				continue
 			}
-			conn, err := c.net.Dial(ctx, relay.Link{From: relay.Outside, To: n.ID}, c.dialer(n, a))
+			conn, err := c.net.Dial(ctx, relay.Link{From: relay.Outside, To: n.ID}, c.dialer(n, a, true))
 			if err != nil {
 				return nil, fmt.Errorf("connecting to the %s port of node %d: %w", name, n.ID, err)
 			}

@@ -27,6 +27,20 @@ type Validator interface {
 	Validate(ports []string, kinds []Kind) error
 }
 
+// Digester is a Driver that can summarize the data of one node. At the end of a run, the replicas
+// of each shard must agree.
+type Digester interface {
+	// Digest asks env.Node itself. It returns an error while that node knows that it is behind, and
+	// errors.ErrUnsupported if the driver's settings leave nothing to compare.
+	Digest(ctx context.Context, env Env) (shard, digest string, err error)
+}
+
+// LeaderFinder is a Driver that can tell the leader, so that a test needs no command for that.
+type LeaderFinder interface {
+	// IsLeader reports whether env.Node regards itself as the leader.
+	IsLeader(ctx context.Context, env Env) (bool, error)
+}
+
 // Pauser is a Client that runs in a process of its own. Other clients are paused by holding back
 // the traffic of their connections.
 type Pauser interface {

@@ -46,6 +46,8 @@ type Op struct {
 	Steps       []Step
 	// Custom is the request of a Kind that this package does not define.
 	Custom any
+	// Writes is set if an operation of such a Kind may change what later operations return.
+	Writes bool
 }
 
 // StepKind is the kind of one step of a transaction.
@@ -85,4 +87,10 @@ type Result struct {
 	Token int64
 	// Custom is the response to Op.Custom.
 	Custom any
+
+	// Node is the ID of the node that has answered, or 0 for the client's own node. A client that
+	// follows redirects sets it, even together with an error.
+	Node int
+	// Shard tells apart the groups of nodes that fail over independently, if there are several.
+	Shard int
 }

@@ -36,3 +36,16 @@ func (e Env) Address(port string) string {
 	}
 	return e.Node.Addresses[port]
 }
+
+// NodeAt returns the ID of the node that has an address, and the name of that port. The ID is 0 if
+// no node has the address.
+func (e Env) NodeAt(address string) (id int, port string) {
+	for _, n := range e.Nodes {
+		for name, a := range n.Addresses {
+			if a == address {
+				return n.ID, name
+			}
+		}
+	}
+	return 0, ""
+}

@@ -25,4 +25,6 @@ const (
 	LateDamage Excuse = "some time after its data was corrupted"
 	// DiskError is for a node whose disk has failed, until it next loses power.
 	DiskError Excuse = "after a disk error"
+	// Expected is for an exit that the test lists as a part of the server's design.
+	Expected Excuse = "as the test expects"
 )

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"sort"
 	"fmt"
 	"os"
 	"sync"
@@ -21,7 +22,18 @@ type Log struct {
 	size int
 	// recent is the end of the output, whether or not the file could be written.
 	recent LastBytes
+	// marks say when the parts of the file were written.
+	marks []mark
 }
+
+// mark is the offset of a write, and its time.
+type mark struct {
+	at     time.Time
+	offset int
+}
+
+// markGap is the least time between two marks.
+const markGap = 20 * time.Millisecond
 
 // CreateLog creates a log in a file that does not exist yet.
 func CreateLog(path string) (*Log, error) {
@@ -41,6 +53,9 @@ func (l *Log) Write(p []byte) (int, error) {
 	if l.size+len(p) > l.limit && l.rotate() != nil {
 		return len(p), nil
 	}
+	if now := time.Now(); len(l.marks) == 0 || now.Sub(l.marks[len(l.marks)-1].at) >= markGap {
+		l.marks = append(l.marks, mark{now, l.size})
+	}
 	n, _ := l.file.Write(p)
 	l.size += n
 	return len(p), nil
@@ -55,7 +70,7 @@ func (l *Log) rotate() error {
 		return err
 	}
 	old := l.file
-	l.file, l.size = file, 0
+	l.file, l.size, l.marks = file, 0, nil
 	return old.Close()
 }
 
@@ -66,6 +81,28 @@ func (l *Log) Note(format string, args ...any) {
 
 // Tail returns the last lines.
 func (l *Log) Tail() string { return LastLines(l.recent.String()) }
+
+// Between returns the last lines that were written between two times, as LastLines does.
+func (l *Log) Between(from, to time.Time) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	offsetAt := func(t time.Time) int {
+		if i := sort.Search(len(l.marks), func(i int) bool { return l.marks[i].at.After(t) }); i < len(l.marks) {
+			return l.marks[i].offset
+		}
+		return l.size
+	}
+	end := offsetAt(to)
+	begin := max(offsetAt(from.Add(-markGap)), end-2*tailBytes)
+	file, err := os.Open(l.path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	data := make([]byte, max(0, end-begin))
+	n, _ := file.ReadAt(data, int64(begin))
+	return LastLines(string(data[:n]))
+}
 
 // Close closes the file.
 func (l *Log) Close() error {

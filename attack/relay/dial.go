@@ -10,9 +10,8 @@ import (
 // errCut is the error of a connection over a link that is cut.
 var errCut = errors.New("the link is cut")
 
-// Dial connects to a node over a link. Unlike a connection to a proxy's listener, which is accepted
-// first and reset later, it fails if the node cannot be reached, so that the caller knows that
-// nothing was sent.
+// Dial connects to a node over a link. Unlike a connection to a proxy's listener, it also fails if
+// the node runs but does not listen, so that the caller knows that nothing was sent.
 func (n *Net) Dial(ctx context.Context, link Link, dial Dialer) (net.Conn, error) {
 	node, err := n.open(ctx, link, dial)
 	if err != nil {

@@ -12,9 +12,8 @@
 // If each node has its own network namespace, no lookup is needed: ForwardLink serves a listener
 // that only one node can reach.
 //
-// It cannot lose, repeat or reorder single messages, since TCP does not, and it cannot refuse a
-// connection (a cut link accepts it and resets it at once). Where the system does not reveal who
-// connects, all connections to a node count as the link from Outside.
+// It cannot lose, repeat or reorder single messages, since TCP does not. Where the system does not
+// reveal who connects, all connections to a node count as the link from Outside.
 //
 // Contract, by number:
 //
@@ -22,10 +21,13 @@
 //	         bytes are held, not lost: they arrive when the stall ends, unless the connection was
 //	         cut.
 //	PROXY-2  A rule takes effect only by what it did: bytes that were held or late, connections
-//	         that were reset (Effects).
+//	         that were reset, or a link in use that was closed to new connections (Effects).
 //	PROXY-3  What is held for a connection is bounded (heldChunks). Beyond that its sender is no
 //	         longer read, and blocks.
 //	PROXY-4  Close ends all connections and returns when no goroutine is left.
 //	PROXY-5  A connection that is made while its link holds what the dialling side sends does not
 //	         reach the node before the stall ends. It counts as one held byte.
+//	PROXY-6  On Linux, an attempt to connect to a node that is down is refused. At a listener of
+//	         ForwardLink, it is also refused if the link is cut, and gets no answer if the link is
+//	         stalled. In all other cases the proxy accepts first, and then applies the rule.
 package relay

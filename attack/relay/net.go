@@ -22,6 +22,8 @@ type Net struct {
 	rules   map[Link]Rule
 	effects map[Link]*Effects
 	conns   map[*conn]struct{}
+	gates   map[*gate]struct{}
+	down    map[uint64]bool
 	// busyUntil has the time at which each line will have sent the chunks that it has accepted.
 	busyUntil map[line]time.Time
 	// changed is closed, and replaced, when a rule changes.
@@ -32,7 +34,7 @@ type Net struct {
 func New(owner func(ours net.Conn) uint64) *Net {
 	n := &Net{
 		owner: owner, rules: make(map[Link]Rule), effects: make(map[Link]*Effects), conns: make(map[*conn]struct{}),
-		busyUntil: make(map[line]time.Time), changed: make(chan struct{}),
+		gates: make(map[*gate]struct{}), down: make(map[uint64]bool), busyUntil: make(map[line]time.Time), changed: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
@@ -51,35 +53,48 @@ func (n *Net) Front(id uint64, l net.Listener, behind string) {
 
 // Forward is Front for a node that is reached by a function.
 func (n *Net) Forward(id uint64, l net.Listener, dial Dialer) {
-	n.serve(l, dial, func(c net.Conn) Link { return Link{From: n.owner(c), To: id} })
+	n.serve(&gate{listener: l, link: Link{To: id}, shared: true}, dial)
 }
 
 // ForwardLink is Forward for a listener that only one sender can reach. It serves until the
 // listener or the Net is closed.
 func (n *Net) ForwardLink(link Link, l net.Listener, dial Dialer) {
-	n.serve(l, dial, func(net.Conn) Link { return link })
+	n.serve(&gate{listener: l, link: link}, dial)
 }
 
-// acceptPause follows a failure to accept, which usually means that too many files are open.
+// acceptPause follows a failure to accept, which means that the listener refuses connections or
+// that too many files are open.
 const acceptPause = 10 * time.Millisecond
 
-func (n *Net) serve(l net.Listener, dial Dialer, linkOf func(net.Conn) Link) {
+func (n *Net) serve(g *gate, dial Dialer) {
+	removeGate := n.openGate(g)
+	closeListener := func() { _ = g.listener.Close() } // It has nothing to lose.
 	started := n.spawn(func() {
-		closeListener := func() { _ = l.Close() } // It has nothing to lose.
+		defer removeGate()
 		defer closeListener()
 		defer context.AfterFunc(n.ctx, closeListener)()
 		for {
-			c, err := l.Accept()
+			c, err := g.listener.Accept()
 			if err == nil {
-				n.wg.Go(func() { n.accept(c, linkOf(c), dial) })
+				removeFilter(c)
+				n.noteAccepted(g)
+				n.wg.Go(func() { n.accept(c, n.linkOf(g, c), dial) })
 			} else if errors.Is(err, net.ErrClosed) || !sleep.For(n.ctx, acceptPause) {
 				return
 			}
 		}
 	})
 	if !started {
-		_ = l.Close()
+		removeGate()
+		closeListener()
 	}
+}
+
+func (n *Net) linkOf(g *gate, c net.Conn) Link {
+	if g.shared {
+		return Link{From: n.owner(c), To: g.link.To}
+	}
+	return g.link
 }
 
 // spawn runs a function in a goroutine for which Close waits, unless the Net is closed.
@@ -108,8 +123,7 @@ func (n *Net) Set(rules map[Link]Rule) {
 			delete(n.conns, c)
 		}
 	}
-	close(n.changed)
-	n.changed = make(chan struct{})
+	n.announceChange()
 }
 
 // Effects returns the total effects so far on the given links, or on all links if none is given.

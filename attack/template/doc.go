@@ -8,6 +8,7 @@
 //	{others "text" " "}          the text for each other node; a second string is the separator
 //	{on 1 "text"}                the text for node 1
 //	{first "text"} {rest "text"} the text if this is node 1, or if it is not
+//	{once "text"} {again "text"} the text at the node's very first start, or at each later start
 //
 // # Invariants
 //

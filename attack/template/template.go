@@ -25,7 +25,18 @@ type Scope struct {
 	Here string
 	// Nodes are the nodes, in the order of their IDs, which count from 1.
 	Nodes []Node
+	// Start is the start of a node for which a command is expanded, if any.
+	Start Start
 }
+
+// Start tells the very first start of a node from the later ones.
+type Start int
+
+// The zero Start is for texts that do not start a node.
+const (
+	FirstStart Start = iota + 1
+	Restart
+)
 
 // Node has the values of one node.
 type Node struct {
@@ -74,7 +85,7 @@ const (
 var (
 	// placeholder matches, in this order: an escaped name, a shell variable, a name, and the
 	// beginning of a function.
-	placeholder = regexp.MustCompile(`\{(\{` + name + `\})\}|\$\{|\{(` + name + `)\}|\{(each|others|on|first|rest)\s+["0-9]`)
+	placeholder = regexp.MustCompile(`\{(\{` + name + `\})\}|\$\{|\{(` + name + `)\}|\{(each|others|on|first|rest|once|again)\s+["0-9]`)
 	function    = regexp.MustCompile(`(?s)^\{[a-z]+\s+(?:([0-9]{1,9})\s+)?(` + quoted + `)(?:\s+(` + quoted + `))?\s*\}`)
 	unescape    = strings.NewReplacer(`\"`, `"`, `\\`, `\`, `\n`, "\n")
 )
@@ -160,7 +171,10 @@ func (e *expansion) call(name, text string, id int) (int, error) {
 	m := function.FindStringSubmatch(text)
 	joins := name == "each" || name == "others"
 	if m == nil || (m[1] != "") != (name == "on") || m[3] != "" && !joins {
-		form := strings.Replace(name, "on", "on 1", 1)
+		form := name
+		if name == "on" {
+			form = "on 1"
+		}
 		return 0, fmt.Errorf(`malformed placeholder: write {%s "text"}, with \" for a quote inside the text`, form)
 	}
 	body, separator := unescape.Replace(m[2][1:len(m[2])-1]), ","
@@ -179,6 +193,13 @@ func (e *expansion) call(name, text string, id int) (int, error) {
 		return 0, fmt.Errorf("there is no node %d: the IDs are 1 to %d", on, len(e.scope.Nodes))
 	case name == "on":
 		ids = []int{on}
+	case name == "once" || name == "again":
+		if e.scope.Start == 0 {
+			return 0, fmt.Errorf("{%s …} chooses between the starts of a node, so it works only in start", name)
+		}
+		if (name == "once") == (e.scope.Start == FirstStart) {
+			ids = []int{id}
+		}
 	case (name == "first") == (id == 1):
 		ids = []int{id}
 	}

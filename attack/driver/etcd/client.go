@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 )
 
 var errConflict = driver.Failed(errors.New("a key changed after it was read"), "the comparison of the transaction failed")
@@ -55,6 +56,8 @@ func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, er
 		result, err = c.acquire(ctx, op.Key)
 	case driver.Release:
 		err = c.release(ctx)
+	case rpc.Etcd:
+		result.Custom, err = c.conn.perform(ctx, op.Custom.(rpc.Request))
 	default:
 		err = driver.Fatalf("the driver etcd cannot perform the operation %q", op.Kind)
 	}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"slices"
 	"bytes"
 	"context"
 	"errors"
@@ -13,22 +14,32 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 )
 
 const maxResponse = 64 << 20
 
-// codec passes encoded messages through gRPC.
+// codec passes encoded messages through gRPC, and encodes the messages of an rpc.Request.
 type codec struct{}
 
 func (codec) Name() string { return "proto" }
 
-func (codec) Marshal(v any) ([]byte, error) { return *v.(*message), nil }
+func (codec) Marshal(v any) ([]byte, error) {
+	if m, encoded := v.(*message); encoded {
+		return *m, nil
+	}
+	return proto.Marshal(v.(proto.Message))
+}
 
 func (codec) Unmarshal(data []byte, v any) error {
-	*v.(*message) = bytes.Clone(data)
-	return nil
+	if m, encoded := v.(*message); encoded {
+		*m = bytes.Clone(data)
+		return nil
+	}
+	return proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, v.(proto.Message))
 }
 
 // conn is the connection of a client to its node. Operations and keep-alives use it concurrently.
@@ -135,6 +146,19 @@ func (c *conn) call(ctx context.Context, method string, request message) (fields
 	return response.decode()
 }
 
+// perform performs a request of the workload etcd.
+func (c *conn) perform(ctx context.Context, request rpc.Request) (any, error) {
+	cc, err := c.ready(ctx)
+	if err != nil {
+		return nil, driver.Unsent(err)
+	}
+	response, err := request.Perform(ctx, cc)
+	if s, ofGRPC := status.FromError(err); err != nil && ofGRPC {
+		return nil, classify(s, c.failed)
+	}
+	return response, err
+}
+
 // keepAlive renews a lease once. A renewal that fails is not reported: the lease expires, which is
 // what the test is about.
 func (c *conn) keepAlive(ctx context.Context, lease int64) {
@@ -161,6 +185,13 @@ func hasCode(err error, code codes.Code) bool {
 	return ok && e.code == code
 }
 
+// rejections are the errors of requests that do not fit the state of the keys.
+var rejections = []string{
+	"etcdserver: key not found",
+	"etcdserver: mvcc: required revision has been compacted",
+	"etcdserver: mvcc: required revision is a future revision",
+}
+
 // classify returns the error for a status. Few of etcd's errors are definite: a write may take
 // effect after a timeout, a change of the leader, and even after it has exceeded the quota.
 func classify(s *status.Status, failed []string) error {
@@ -170,6 +201,9 @@ func classify(s *status.Status, failed []string) error {
 	}
 	if err.text == "etcdserver: too many requests" {
 		return driver.Failed(err, "etcd reports too many requests before it proposes a write")
+	}
+	if slices.Contains(rejections, err.text) {
+		return driver.Failed(err, "etcd checks a request before it changes anything")
 	}
 	for _, text := range failed {
 		if strings.Contains(err.text, text) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 )
 
 // The values of Driver.Reads.
@@ -46,7 +47,7 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	if err := d.TLS.Validate(); err != nil {
 		return err
 	}
-	return driver.CheckKinds("etcd", kinds)
+	return driver.CheckKinds("etcd", slices.DeleteFunc(slices.Clone(kinds), func(k driver.Kind) bool { return k == rpc.Etcd }))
 }
 
 // Open implements driver.Driver.
@@ -54,10 +55,16 @@ func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) 
 	if err := d.Validate(env.Ports, nil); err != nil {
 		return nil, err
 	}
-	dial, err := d.TLS.Dialer(env, "h2")
+	c, err := d.connect(env)
 	if err != nil {
 		return nil, err
 	}
-	env.Dial = dial
-	return &client{settings: d, conn: newConn(d, env)}, nil
+	return &client{settings: d, conn: c}, nil
+}
+
+func (d *Driver) connect(env driver.Env) (c *conn, err error) {
+	if env.Dial, err = d.TLS.Dialer(env, "h2"); err != nil {
+		return nil, err
+	}
+	return newConn(d, env), nil
 }

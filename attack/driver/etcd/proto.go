@@ -14,6 +14,7 @@ const (
 	methodGrant     = "/etcdserverpb.Lease/LeaseGrant"
 	methodRevoke    = "/etcdserverpb.Lease/LeaseRevoke"
 	methodKeepAlive = "/etcdserverpb.Lease/LeaseKeepAlive"
+	methodStatus    = "/etcdserverpb.Maintenance/Status"
 	methodLock      = "/v3lockpb.Lock/Lock"
 	methodUnlock    = "/v3lockpb.Lock/Unlock"
 )
@@ -22,7 +23,11 @@ const (
 // v3lock.proto.
 const (
 	rangeKey, rangeEnd, rangeSerializable                    = 1, 2, 7
-	rangeResponseKVs                                         = 2
+	rangeLimit, rangeRevision = 3, 4
+	responseHeader, headerMemberID, headerRevision = 1, 2, 3
+	rangeResponseKVs, rangeResponseMore = 2, 3
+	statusResponseLeader = 4
+	kvKey = 1
 	kvCreateRevision, kvModRevision, kvValue                 = 2, 3, 5
 	putKey, putValue                                         = 1, 2
 	compareTarget, compareKey, compareRevision, compareValue = 2, 3, 6, 7

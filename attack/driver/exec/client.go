@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"encoding/json"
 	"context"
 	"errors"
 	"fmt"
@@ -98,10 +99,26 @@ func (c *client) do(ctx context.Context, op driver.Op) (driver.Result, error) {
 		return driver.Result{}, c.explain(err)
 	}
 	result, err := wire.Reply(op, body)
+	result.Node = c.answeringNode(body)
 	if e, ok := errors.AsType[*wire.Error](err); ok && slices.Contains(c.settings.Failed, e.Code) {
 		err = driver.Failed(e, fmt.Sprintf("error %d is listed in the setting failed", e.Code))
 	}
 	return result, err
+}
+
+// answeringNode returns the node that a reply names by its ID or by an address, or 0.
+func (c *client) answeringNode(body json.RawMessage) int {
+	var reply struct{ Node string }
+	if json.Unmarshal(body, &reply) != nil {
+		return 0
+	}
+	for _, n := range c.env.Nodes {
+		if reply.Node == nodeID(n) {
+			return n.ID
+		}
+	}
+	id, _ := c.env.NodeAt(reply.Node)
+	return id
 }
 
 // explain adds the last line of standard error to the error for an exit.

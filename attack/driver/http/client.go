@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -31,6 +30,15 @@ func (c *client) Close() error {
 }
 
 func (c *client) Do(ctx context.Context, op driver.Op) (driver.Result, error) {
+	address := c.conn.address
+	result, err := c.do(ctx, op)
+	if address != c.env.Address(c.settings.Port) {
+		result.Node, _ = c.env.NodeAt(address)
+	}
+	return result, err
+}
+
+func (c *client) do(ctx context.Context, op driver.Op) (driver.Result, error) {
 	values := map[string]string{
 		"key": op.Key, "value": op.Value, "from": op.From,
 		"delta": strconv.FormatInt(op.Delta, 10), "client": strconv.Itoa(c.env.Client),
@@ -95,9 +103,8 @@ func (c *client) perform(ctx context.Context, kind driver.Kind, values map[strin
 }
 
 func (c *client) inCluster(address string) bool {
-	return slices.ContainsFunc(c.env.Nodes, func(n driver.Node) bool {
-		return slices.Contains(slices.Collect(maps.Values(n.Addresses)), address)
-	})
+	id, _ := c.env.NodeAt(address)
+	return id != 0
 }
 
 func (r response) err() error {

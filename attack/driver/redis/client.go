@@ -48,6 +48,10 @@ func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, er
 	if result, err = c.perform(ctx, server, op); err == nil && c.settings.Wait > 0 && wrote(op, result) {
 		err = c.wait(ctx, server)
 	}
+	if c.settings.routes() {
+		result.Node, _ = c.router.env.NodeAt(server.address)
+		result.Shard = c.router.rangeOf(key).first
+	}
 	return result, err
 }
 

@@ -42,6 +42,7 @@ func classify(text string, failed []string) error {
 
 // conn is a connection to one server.
 type conn struct {
+	address string
 	socket net.Conn
 	reader *bufio.Reader
 	failed []string

@@ -65,6 +65,9 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	return driver.CheckKinds("redis", kinds)
 }
 
+// routes reports whether clients look for a primary, instead of talking to their own nodes.
+func (d *Driver) routes() bool { return d.Mode == Sentinel || d.Mode == Cluster }
+
 // Open implements driver.Driver.
 func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) {
 	if err := d.Validate(env.Ports, nil); err != nil {

@@ -45,7 +45,7 @@ func newRouter(settings *Driver, env driver.Env) *router {
 
 // route returns a connection to the server for key.
 func (r *router) route(ctx context.Context, key string) (*conn, error) {
-	if r.settings.Mode != Sentinel && r.settings.Mode != Cluster {
+	if !r.settings.routes() {
 		return r.connect(ctx, r.home)
 	}
 	if key == r.askKey && r.askAddress != "" {
@@ -61,13 +61,21 @@ func (r *router) route(ctx context.Context, key string) (*conn, error) {
 			return nil, fmt.Errorf("asking %s for the primary: %w", r.home, err)
 		}
 	}
+	if address := r.rangeOf(key).address; address != "" {
+		return r.connect(ctx, address)
+	}
+	return nil, fmt.Errorf("no node serves the hash slot %d", hashSlot(key))
+}
+
+// rangeOf returns the range that has the slot of a key, or the zero value.
+func (r *router) rangeOf(key string) slotRange {
 	slot := hashSlot(key)
 	for _, p := range r.primaries {
 		if p.first <= slot && slot <= p.last {
-			return r.connect(ctx, p.address)
+			return p
 		}
 	}
-	return nil, fmt.Errorf("no node serves the hash slot %d", slot)
+	return slotRange{}
 }
 
 // observe updates the routes after an operation on key has returned err (REDISAPI-1).
@@ -141,7 +149,7 @@ func (r *router) connect(ctx context.Context, address string) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{socket: socket, reader: bufio.NewReader(socket), failed: r.settings.Failed}
+	c := &conn{address: address, socket: socket, reader: bufio.NewReader(socket), failed: r.settings.Failed}
 	if r.settings.Password != "" {
 		_, err := c.call(ctx, typeStatus, "AUTH", r.settings.Password)
 		// A sentinel often has no password, even if its servers have one.
