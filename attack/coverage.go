@@ -19,6 +19,7 @@ import (
 // The counters of crashes in the evidence.
 const (
 	counterPowerLosses = "power losses"
+	counterRejoins = "rejoins"
 	counterKills       = "kills"
 	counterComplete    = "power losses that could reach all data"
 )
@@ -41,7 +42,23 @@ func (s *system) Coverage(writes int) engine.Coverage {
 			usages = append(usages, s.Usage(id))
 		}
 	}
-	return newCoverage(s.test, s.Crashes(), usages).describe(writes)
+	out := newCoverage(s.test, s.Crashes(), usages).describe(writes)
+	if restarts, rejoins := s.Rejoins(); s.test.Nodes > 1 && restarts > 0 {
+		out.Case.Evidence.Add(counterRejoins, int64(rejoins))
+		out.Facts = slices.Insert(out.Facts, 0, report.Fact{Name: "rejoins", Value: s.describeRejoins(restarts, rejoins)})
+	}
+	return out
+}
+
+func (s *system) describeRejoins(restarts, rejoins int) string {
+	text := fmt.Sprintf("%d, after %s", rejoins, plural.Of(restarts, "restart"))
+	serving := s.Serving()
+	for _, id := range s.Members()[:min(s.test.Nodes, s.test.Clients)] {
+		if !slices.Contains(serving, id) {
+			text += fmt.Sprintf("; node %d never came back", id)
+		}
+	}
+	return text
 }
 
 func newCoverage(t *Test, crashes []cluster.Crash, usages []disk.Usage) *coverage {

@@ -10,8 +10,8 @@ import (
 )
 
 // DescribeCrashes implements engine.Servers.
-func (s *system) DescribeCrashes(origin, from, to time.Time) (lines []string) {
-	for _, crash := range suspects(s.Crashes(), from, to) {
+func (s *system) DescribeCrashes(nodes []int, origin, from, to time.Time) (lines []string) {
+	for _, crash := range suspects(involving(s.Crashes(), nodes), from, to) {
 		text := fmt.Sprintf("At %.2f s, node %d was killed", crash.At.Sub(origin).Seconds(), crash.Node)
 		if crash.Power {
 			text = fmt.Sprintf("At %.2f s, node %d lost power (filesystem: %s)", crash.At.Sub(origin).Seconds(), crash.Node, s.test.Filesystem)
@@ -34,6 +34,11 @@ func (s *system) DescribeCrashes(origin, from, to time.Time) (lines []string) {
 		lines = append(lines, "The cause may also be an earlier crash. The logs of the nodes describe all of them.")
 	}
 	return lines
+}
+
+// involving returns the crashes of some nodes.
+func involving(crashes []cluster.Crash, nodes []int) []cluster.Crash {
+	return slices.DeleteFunc(crashes, func(c cluster.Crash) bool { return !slices.Contains(nodes, int(c.Node)) })
 }
 
 // suspects returns the first crash between two times, or else the last one before them. If that has

@@ -20,7 +20,7 @@ import (
 )
 
 // maxValues bounds the values of a file, with its aliases expanded (ATTACKFILE-5).
-const maxValues = 20_000
+const maxValues = 200_000
 
 // decodeError is a mistake that decode found. Its line is 0 if it is not known.
 type decodeError struct {
@@ -121,7 +121,7 @@ func (d *decoder) value(n *yaml.Node, to reflect.Value, path []string) error {
 	case reflect.Interface:
 		return d.driver(n, to, path)
 	case reflect.Struct:
-		if n.Kind == yaml.ScalarNode && to.Field(0).Kind() == reflect.String {
+		if n.Kind == yaml.ScalarNode && (to.Field(0).Kind() == reflect.String || to.Type().Field(0).Anonymous) {
 			return d.value(n, to.Field(0), path)
 		}
 		return d.fields(n, to, path, "")

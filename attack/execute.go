@@ -1,6 +1,8 @@
 package attack
 
 import (
+	"time"
+	"slices"
 	"cmp"
 	"context"
 	"errors"
@@ -73,7 +75,7 @@ func (t *Test) chooseNetwork() (cluster.Network, error) {
 
 // checkFaults rejects the first fault that this machine does not permit (ATTACKFILE-3).
 func (t *Test) checkFaults(network cluster.Network) error {
-	for _, f := range t.Faults {
+	for _, f := range t.faults() {
 		var err error
 		switch {
 		case f.Kind.CutsPower() || f.Kind == nemesis.SlowSync || f.Kind == nemesis.HangSync:
@@ -104,6 +106,10 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		Name: t.Name, Dir: dir, Driver: t.Client, Workload: w, Faults: t.plan(), Course: course.New(),
 		Clients: t.Clients, Rate: t.Rate, Load: t.Load, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
 		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), ExitHints: exitHints,
+		Convergence: cmp.Or(t.Workload.Settle, engine.DefaultConvergence),
+		SaveScript: func(script []Step, lasted time.Duration) error {
+			return t.withScript(script, lasted).Save(filepath.Join(dir, ScriptFile))
+		},
 		Settings: t.settings(network), Log: t.Log, Progress: t.Progress,
 	}
 	if t.source != nil {
@@ -113,19 +119,26 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		cfg.Replay = []report.Replay{{
 			Command: fmt.Sprintf("holdfast attack %s --seed %d --for %v", template.Quote(t.source.file), t.Seed, t.For),
 			Shows:   "Follows the same schedule of faults. Real servers never behave in exactly the same way twice.",
+		}, {
+			Command: "holdfast attack " + template.Quote(filepath.Join(dir, ScriptFile)),
+			Shows:   "Injects the faults that this run had. The file can be edited, and `holdfast attack shrink` shortens it.",
 		}}
 	}
-	if cfg.System, err = newSystem(t, network, dir, cfg.Course); err != nil {
+	servers, err := newSystem(t, network, dir, cfg.Course)
+	if err != nil {
 		return nil, err
 	}
+	cfg.System, cfg.Digest = servers, servers.digester()
 	return engine.Run(ctx, cfg)
 }
 
 // settings describes the test for the report.
 func (t *Test) settings(network cluster.Network) []report.Section {
 	var faults []string
-	for _, f := range t.Faults {
-		faults = append(faults, string(f.Kind))
+	for _, f := range t.faults() {
+		if !slices.Contains(faults, string(f.Kind)) {
+			faults = append(faults, string(f.Kind))
+		}
 	}
 	facts := []report.Fact{
 		{Name: "start", Value: strings.Join(t.Start, "\n")},

@@ -53,12 +53,15 @@ func Load(file string) (*Test, error) {
 
 func parse(file string, text []byte) (*Test, error) {
 	t := &Test{
-		Name: strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), Here: filepath.Dir(file),
+		Name: strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)),
 		source: &source{file: file, text: text},
 	}
 	var err error
 	if t.source.lines, err = decode(text, t); err != nil {
 		return nil, t.source.locate(err)
+	}
+	if !filepath.IsAbs(t.Here) {
+		t.Here = filepath.Join(filepath.Dir(file), t.Here)
 	}
 	if err := t.Validate(); err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	}
 	c, err := cluster.New(cluster.Config{
 		Dir: nodes, Nodes: t.Nodes, Ports: t.Ports, PortRange: ports, Network: network, WorkDir: t.Here, Course: events,
-		Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock),
+		Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock), ExpectedExits: t.Exits,
 		Program: func(id uint64, layout []cluster.Layout) (cluster.Program, error) {
 			return t.program(t.scope(layout, t.Nodes == 1), int(id))
 		},
@@ -70,11 +70,11 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 var _ engine.Servers = (*system)(nil)
 
 func (t *Test) lists(kind nemesis.Kind) bool {
-	return slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Kind == kind })
+	return slices.ContainsFunc(t.faults(), func(f Fault) bool { return f.Kind == kind })
 }
 
 func (t *Test) losesPower() bool {
-	return slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Kind.CutsPower() })
+	return slices.ContainsFunc(t.faults(), func(f Fault) bool { return f.Kind.CutsPower() })
 }
 
 // diskOptions returns how the files of the nodes are followed, or nil if they are not. On a machine
@@ -114,10 +114,20 @@ func (t *Test) program(scope *template.Scope, id int) (p cluster.Program, err er
 			return p, driver.Within(err, "files", name)
 		}
 	}
-	if p.Start, err = expandCommands(scope, id, "start", t.Start); err == nil && len(p.Start) == 0 {
+	if p.Start, err = startCommands(*scope, id, template.FirstStart, t.Start); err != nil {
+		return p, err
+	}
+	p.Restart, err = startCommands(*scope, id, template.Restart, t.Start)
+	return p, err
+}
+
+func startCommands(scope template.Scope, id int, start template.Start, templates []string) ([]string, error) {
+	scope.Start = start
+	commands, err := expandCommands(&scope, id, "start", templates)
+	if err == nil && len(commands) == 0 {
 		err = driver.Settingf("start", "node %d has no command", id)
 	}
-	return p, err
+	return commands, err
 }
 
 // expandCommands omits commands that are empty for this node, as {first "…"} is for most.
@@ -167,48 +177,12 @@ func (s *system) setUp(ctx context.Context, command string, log func(string)) er
 func (s *system) Target() nemesis.Target {
 	target := nemesis.Target{
 		Nodes: s.Cluster, Network: s.network, Power: s.Cluster, Disks: s.Cluster, Crashes: s.Cluster, DiskErrors: s.Cluster,
-		Clocks: s.Cluster, Syncs: s.Cluster,
+		Clocks: s.Cluster, Syncs: s.Cluster, Operator: s,
 	}
-	if s.test.Leader != "" {
+	if s.test.plan().HasLeader {
 		target.Leader = s.leader
 	}
 	return target
-}
-
-// leader asks the running nodes in turn. It returns 0 if none names a leader, as in an election.
-func (s *system) leader(ctx context.Context) (uint64, error) {
-	for _, id := range s.Running() {
-		command, err := s.scope.Command(s.test.Leader, int(id))
-		if err != nil {
-			return 0, err
-		}
-		asking, cancel := context.WithTimeout(ctx, s.test.Timeout)
-		output, err := s.Run(asking, command)
-		cancel()
-		if leader := nodeNamedBy(output, s.scope); err == nil && leader != 0 {
-			return leader, nil
-		}
-		fmt.Fprintf(s.clientLog, "the leader command named no node: %s\nits output: %.1000q; its error: %v\n", command, output, err)
-	}
-	return 0, nil
-}
-
-// nodeNamedBy returns the node whose ID is the whole output, or else the first node whose port
-// number is in the output, or else 0.
-func nodeNamedBy(output string, scope *template.Scope) uint64 {
-	if id, err := strconv.Atoi(strings.TrimSpace(output)); err == nil && id >= 1 && id <= len(scope.Nodes) {
-		return uint64(id)
-	}
-	for number := range strings.FieldsFuncSeq(output, func(r rune) bool { return r < '0' || r > '9' }) {
-		for i, node := range scope.Nodes {
-			for _, port := range node.Ports {
-				if strings.HasSuffix(port.Public, ":"+number) || strings.HasSuffix(port.Listen, ":"+number) {
-					return uint64(i + 1)
-				}
-			}
-		}
-	}
-	return 0
 }
 
 func (s *system) Env(client int) driver.Env {

@@ -17,6 +17,10 @@ import (
 type (
 	// Fault is a fault that is injected repeatedly.
 	Fault = nemesis.Fault
+	// Step is a fault of a script, which is injected once.
+	Step = nemesis.ScriptStep
+	// Action is a fault that a Go test implements itself.
+	Action = nemesis.Action
 	// SteadyLoad describes writes that are sent at a fixed rate, whether or not they get responses.
 	SteadyLoad = recovery.Load
 	// Result is how a run ended.
@@ -46,6 +50,12 @@ type Test struct {
 	// Leader is a command that prints the ID of the leader, or one of its addresses. It is tried
 	// with the placeholders of each running node in turn.
 	Leader string `yaml:"leader"`
+	// Digest is a command that prints a summary of a node's data. At the end of the run, all nodes
+	// must print the same. By default, the driver compares the nodes if it can.
+	Digest string `yaml:"digest"`
+	// Exits are the exits after which a node is started again, as its supervisor would do: statuses
+	// such as "exit status 1", or parts of the node's last output.
+	Exits []string `yaml:"exits"`
 	// Tolerates is the number of nodes that may be down. The default is the largest minority.
 	Tolerates *int `yaml:"tolerates"`
 	// Network says how the nodes are connected. The default is namespaces, or proxies if the
@@ -76,9 +86,13 @@ type Test struct {
 	Load *SteadyLoad `yaml:"load"`
 
 	Faults []Fault `yaml:"faults"`
+	// Script has faults that are injected once each, in order. It takes the place of Faults.
+	Script []Step `yaml:"script"`
+	// Patience bounds each wait for a failover, a rejoin or a command. The default is 40 s.
+	Patience time.Duration `yaml:"patience"`
 	// Serial injects one fault at a time. By default, faults of different parts overlap.
 	Serial bool `yaml:"serial"`
-	// For is how long the workload runs. The default is 30 s.
+	// For is how long the workload runs, unless the faults have to wait for the cluster. The default is 30 s.
 	For time.Duration `yaml:"for"`
 	// Quiet is the mean time between two faults.
 	Quiet time.Duration `yaml:"quiet"`
@@ -92,8 +106,8 @@ type Test struct {
 	Seed uint64 `yaml:"seed"`
 
 	// Here is the value of {here}, and the working directory of Setup, Leader and client programs.
-	// The default is the current directory. Load sets it to the directory of the file.
-	Here string `yaml:"-"`
+	// The default is the current directory. In a file, it is relative to the file's directory.
+	Here string `yaml:"here"`
 	// Dir is the directory in which the run gets a new directory. The default is "runs".
 	Dir string `yaml:"-"`
 	// Log receives a line for each event, and Progress the counts once a second. Both may be nil.
@@ -121,6 +135,7 @@ func (t Test) withDefaults() Test {
 	t.For = cmp.Or(t.For, 30*time.Second)
 	t.Ready = cmp.Or(t.Ready, time.Minute)
 	t.Seed = cmp.Or(t.Seed, 1+rand.Uint64N(999_999))
+	t.Workload.Seed = t.Seed
 	t.PortRange = cmp.Or(t.PortRange, cluster.DefaultPorts.String())
 	t.Filesystem = cmp.Or(t.Filesystem, string(disk.Ext4))
 	t.Dir = cmp.Or(t.Dir, "runs")
@@ -134,8 +149,22 @@ func (t Test) withDefaults() Test {
 }
 
 func (t *Test) plan() nemesis.Plan {
-	return nemesis.Plan{
-		Faults: t.Faults, Nodes: t.Nodes, Tolerates: *t.Tolerates, For: t.For, Quiet: t.Quiet,
-		HasLeader: t.Leader != "", Seed: t.Seed, Overlap: !t.Serial, Series: true,
+	_, driverFindsLeader := t.Client.(driver.LeaderFinder)
+	p := nemesis.Plan{
+		Faults: t.Faults, Nodes: t.Nodes, Tolerates: *t.Tolerates, For: t.For, Quiet: t.Quiet, Patience: t.Patience,
+		HasLeader: t.Leader != "" || driverFindsLeader, RequireFailover: t.Leader != "", Reactive: t.Nodes > 1,
+		Seed: t.Seed, Overlap: !t.Serial, Series: true,
 	}
+	if t.Script != nil {
+		return p.Scripted(t.Script)
+	}
+	return p
+}
+
+// faults returns the listed faults, or those of the script.
+func (t *Test) faults() []Fault {
+	if t.Script != nil {
+		return nemesis.Plan{}.Scripted(t.Script).Faults
+	}
+	return t.Faults
 }

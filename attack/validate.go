@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/attack/driver/etcd"
 )
 
 // The limits of a test.
@@ -65,7 +66,7 @@ func (t Test) Validate() error {
 	t = t.withDefaults()
 	for _, check := range []func() error{
 		t.validateSizes, t.validateCluster, t.validatePortRange, t.validateFilesystem,
-		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.plan().Validate, t.validateBandwidth, t.validateLoad,
+		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.validateFaults, t.validateBandwidth, t.validateLoad,
 	} {
 		if err := check(); err != nil {
 			return t.source.locate(err)
@@ -111,6 +112,9 @@ func (t *Test) validateCluster() error {
 		if err != nil {
 			return driver.Within(err, "ports", strconv.Itoa(i))
 		}
+	}
+	if slices.ContainsFunc(t.Exits, func(text string) bool { return strings.TrimSpace(text) == "" }) {
+		return driver.Settingf("exits", `an empty entry would match every exit: name a status such as "exit status 1", or a message`)
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Files)) {
 		if !filepath.IsLocal(name) || filepath.Clean(name) == "." {
@@ -181,6 +185,7 @@ func (t *Test) validateTemplates() error {
 		}
 		scope.Nodes = append(scope.Nodes, node)
 	}
+	plan := t.plan()
 	var client string
 	if program, ok := t.Client.(*exec.Driver); ok {
 		client = program.Command
@@ -191,26 +196,72 @@ func (t *Test) validateTemplates() error {
 		_, inSetup := expandCommands(scope, id, "setup", t.Setup)
 		_, inLeader := scope.Command(t.Leader, id)
 		_, inClient := scope.Command(client, id)
-		if err := cmp.Or(inProgram, inSetup, driver.Within(inLeader, "leader"), driver.Within(inClient, "client", "command")); err != nil {
+		_, inDigest := scope.Command(t.Digest, id)
+		err := cmp.Or(inProgram, inSetup, driver.Within(inLeader, "leader"), driver.Within(inDigest, "digest"), driver.Within(inClient, "client", "command"))
+		for i, f := range t.faults() {
+			err = cmp.Or(err, plan.Within(validateFaultTemplates(*scope, id, f), i))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func validateFaultTemplates(scope template.Scope, id int, f Fault) (err error) {
+	expand := func(setting, command string) {
+		_, mistake := scope.Command(command, id)
+		err = cmp.Or(err, driver.Within(mistake, setting))
+	}
+	expand("run", f.Run)
+	expand("undo", f.Undo)
+	expand("before", f.Before)
+	expand("after", f.After)
+	scope.Start = template.Restart
+	expand("start", f.Start)
+	return err
+}
+
+func (t *Test) validateFaults() error {
+	if len(t.Faults) > 0 && t.Script != nil {
+		return driver.Settingf("script", "a test has either faults, which are repeated at random, or a script: remove one of them")
+	}
+	return t.plan().Validate()
+}
+
 func (t *Test) validateClient() error {
 	if t.Client == nil {
 		return driver.Settingf("client", "is required: choose the driver %s", suggest.OneOf(driverNames()))
 	}
-	if t.Workload.Name == "" {
+	if t.Workload.Name == "" && t.Workload.Custom == nil {
 		return driver.Settingf("workload", "is required: choose %s", suggest.OneOf(workload.Names()))
 	}
 	w, err := workload.New(t.Workload)
 	if err != nil {
 		return err
 	}
+	if t.Workload.Name == workload.Etcd {
+		if err := t.validateEtcdWorkload(); err != nil {
+			return err
+		}
+	}
 	if v, ok := t.Client.(driver.Validator); ok {
 		return driver.Within(v.Validate(t.Ports, w.Kinds()), "client")
+	}
+	return nil
+}
+
+func (t *Test) validateEtcdWorkload() error {
+	d, speaksEtcd := t.Client.(*etcd.Driver)
+	switch {
+	case !speaksEtcd:
+		return driver.Settingf("client", "the workload etcd needs the driver etcd")
+	case d.Reads == etcd.Serializable:
+		return driver.Within(errors.New("the workload etcd makes linearizable reads: use the workload register"), "client", "reads")
+	case t.Load != nil:
+		return driver.Settingf("load", "the workload etcd must know every write, so it cannot run beside a load: use two tests")
+	case t.Clients < 2*t.Nodes:
+		return driver.Settingf("clients", "the workload etcd needs %d clients: on each node, one watches and one writes", 2*t.Nodes)
 	}
 	return nil
 }
@@ -225,7 +276,7 @@ func (t *Test) validateBandwidth() error {
 
 func (t *Test) validateLoad() error {
 	l := t.Load
-	for i, f := range t.Faults {
+	for i, f := range t.faults() {
 		var err error
 		switch {
 		case f.Kind == nemesis.Burst && l == nil:
@@ -236,7 +287,7 @@ func (t *Test) validateLoad() error {
 			err = fmt.Errorf("a node may stay down after %s, but the load requires all nodes to recover: use two tests", f.Kind)
 		}
 		if err != nil {
-			return driver.Within(err, "faults", strconv.Itoa(i))
+			return t.plan().Within(err, i)
 		}
 	}
 	if l == nil {

@@ -38,10 +38,12 @@ type Cluster struct {
 	closeOnce sync.Once
 	closeErr  error
 
-	// mu guards exits and crashes, and the fields of the nodes that say so.
+	// mu guards the fields below, and the fields of the nodes that say so.
 	mu      sync.Mutex
 	exits   []process.Exit
 	crashes []Crash
+	// restarts counts the later starts of all nodes, and rejoins those after which a node served.
+	restarts, rejoins int
 }
 
 // node is one member of a Cluster.

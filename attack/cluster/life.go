@@ -31,6 +31,8 @@ type life struct {
 	// doom names the fault that is killing the node. It and serving are guarded by Cluster.mu.
 	doom    string
 	serving bool
+	// restarted is set unless this is the node's first life.
+	restarted bool
 	// over is closed when the end has been recorded.
 	over chan struct{}
 }
@@ -95,6 +97,9 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n.life = l
+	if l.restarted = n.starts > 1; l.restarted {
+		c.restarts++
+	}
 	c.net.SetDown(n.ID, false)
 	c.cfg.Course.Add(events.Event{Kind: events.Up, Node: int(n.ID)})
 	go c.watch(n, l, n.starts)
@@ -159,10 +164,20 @@ func (c *Cluster) Served(id uint64, began time.Time) {
 	if first {
 		l.serving, n.wiped = true, false
 	}
+	if first && l.restarted {
+		c.rejoins++
+	}
 	c.mu.Unlock()
 	if first && n.disk != nil {
 		n.disk.Serving()
 	}
+}
+
+// Rejoins returns how often nodes were started again, and how often they then served.
+func (c *Cluster) Rejoins() (restarts, rejoins int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.restarts, c.rejoins
 }
 
 // Visited reports whether a node has accepted a client's connection since its last start.

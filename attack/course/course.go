@@ -17,11 +17,13 @@ type Course struct {
 	last int64
 	// lives are how often each node was started, negative while it is down.
 	lives map[int]int
+	// leads has the nodes that are on record as leaders.
+	leads map[int]bool
 }
 
 // New returns an empty course.
 func New() *Course {
-	return &Course{log: events.NewLog(events.DefaultLimit), lives: map[int]int{}}
+	return &Course{log: events.NewLog(events.DefaultLimit), lives: map[int]int{}, leads: map[int]bool{}}
 }
 
 // Add records an event, with the time of the call.
@@ -39,8 +41,24 @@ func (c *Course) Add(e events.Event) {
 			return
 		}
 		c.lives[e.Node] = -c.lives[e.Node]
+		delete(c.leads, e.Node)
+	case events.Role:
+		delete(c.leads, e.Node)
 	}
 	c.add(e)
+}
+
+// Lead records that a node is a leader, unless that is known or the node is down.
+func (c *Course) Lead(node int) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lives[node] > 0 && !c.leads[node] {
+		c.leads[node] = true
+		c.add(events.Event{Kind: events.Role, Node: node, Name: "leader"})
+	}
 }
 
 func (c *Course) add(e events.Event) {

@@ -42,9 +42,15 @@ type Servers interface {
 	System
 	// Served takes note that a client of a node has completed an operation that began at a time.
 	Served(id uint64, began time.Time)
-	// DescribeCrashes describes the crashes that are most likely to have done harm between two
-	// times. Its times count from origin.
-	DescribeCrashes(origin, from, to time.Time) []string
+	// Serving returns the nodes that have served since their last start.
+	Serving() []uint64
+	// Visited reports whether a node has accepted a client's connection since its last start.
+	Visited(id uint64) bool
+	// DescribeCrashes describes the crashes of some nodes that are most likely to have done harm
+	// between two times. Its times count from origin.
+	DescribeCrashes(nodes []int, origin, from, to time.Time) []string
+	// OutputBetween returns the last lines that a node has printed between two times.
+	OutputBetween(id uint64, from, to time.Time) string
 	// Coverage says what the run has tested, given the number of acknowledged writes.
 	Coverage(writes int) Coverage
 }
@@ -85,6 +91,12 @@ type Config struct {
 	Recovery time.Duration
 	// Settle is the time that the final reads may take in addition to Ready.
 	Settle time.Duration
+	// Digest, if it is not nil, has the meaning of driver.Digester for a node. Convergence is how
+	// long replicas may differ without changing.
+	Digest      func(ctx context.Context, id uint64) (shard, digest string, err error)
+	Convergence time.Duration
+	// SaveScript, if it is not nil, saves the faults that were injected in the given time.
+	SaveScript func(script []nemesis.ScriptStep, lasted time.Duration) error
 	// ExitHints has the likely cause for each status with which a node exits before it serves.
 	ExitHints map[string]string
 	// Settings and Replay are shown in the report.

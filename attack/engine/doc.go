@@ -9,7 +9,8 @@
 //	RUNNER-2  Time never decides between pass and violation. If the cluster does not serve reads
 //	          and writes after the faults, or the run is interrupted, the verdict is unknown,
 //	          unless the history already has a violation. The one exception is the check of
-//	          package recovery, which a test asks for with Config.Load.
+//	          package recovery, which a test asks for with Config.Load. Replicas that differ are a
+//	          violation only if all of them keep answering, and their data has stopped changing.
 //	RUNNER-3  If the cluster does not start, a fault cannot be carried out, or a driver reports a
 //	          FatalError, Run returns an error and no verdict.
 //	RUNNER-4  When Run returns, the System and all clients are closed.

@@ -40,6 +40,9 @@ func (r *recorder) complete(id int, result driver.Result, err error) workload.En
 	defer r.mu.Unlock()
 	e := &r.entries[id-1]
 	e.ReturnTime = max(e.CallTime, time.Now().UnixNano())
+	if result.Node != 0 {
+		e.Node = result.Node
+	}
 	if err == nil {
 		e.Outcome, e.Result = history.OK, result
 	} else {

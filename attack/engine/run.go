@@ -30,6 +30,8 @@ type run struct {
 	Config
 	// servers is the System, or nil if that does not implement Servers.
 	servers  Servers
+	nodes    nemesis.Nodes
+	traffic
 	recorder recorder
 	journal  *journal
 	pauses   *pauses
@@ -39,8 +41,15 @@ type run struct {
 	// found has the findings of everything but the workload's check.
 	found verdict.Case
 	began time.Time
-	// excused counts the clients whose node has refused to run with damaged data.
+	// followersRefuse is set if only the leader serves clients.
+	followersRefuse bool
+	// excused counts the clients whose node is such a follower, or has refused to run with damaged
+	// data.
 	excused int
+	// facts are shown with the verdict.
+	facts []report.Fact
+	// injected is nil until the faults have ended.
+	injected *nemesis.Report
 	// stuck is set if a node runs, but has not served after the faults.
 	stuck bool
 	// recovered is nil unless the run has a steady load.
@@ -87,7 +96,7 @@ func (r *run) attack(parent context.Context) error {
 	defer abort(nil)
 	r.abort = abort
 	target := r.System.Target()
-	target.Clients = r.pauses
+	target.Clients, target.Service, r.nodes = r.pauses, r, target.Nodes
 	var load *recovery.Generator
 	if r.Load != nil {
 		load = r.newLoad(ctx)
@@ -106,7 +115,7 @@ func (r *run) attack(parent context.Context) error {
 		r.underLoad(ctx, load, func() time.Time { return r.work(ctx, target) })
 	}
 	if ctx.Err() == nil {
-		r.writeFinally(ctx, target.Nodes)
+		r.writeFinally(ctx)
 	}
 	if r.Recovery > 0 && ctx.Err() == nil {
 		r.journal.enter("healing")
@@ -114,7 +123,8 @@ func (r *run) attack(parent context.Context) error {
 		sleep.For(ctx, r.Recovery)
 	}
 	if ctx.Err() == nil {
-		r.readFinally(ctx, target.Nodes)
+		r.readFinally(ctx)
+		r.compareReplicas(ctx)
 	}
 	switch {
 	case parent.Err() != nil:
@@ -147,6 +157,7 @@ func (r *run) watchExits(ctx context.Context) (stop func()) {
 // work runs the clients for as long as the faults are injected.
 func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time.Time) {
 	r.began = r.journal.begin()
+	r.calm = r.began.Add(r.Faults.Calm())
 	r.journal.log(fmt.Sprintf("the cluster serves; %d clients run the workload %s for %v", r.Clients, r.Workload.Name(), r.Faults.For))
 	// An operation that is under way when the time is up may finish, so that its outcome is known.
 	pacing, stop := context.WithCancel(ctx)
@@ -160,6 +171,7 @@ func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time
 				}
 				last = time.Now()
 				r.Workload.Step(ctx, s)
+				s.probeIfRejoining(ctx)
 			}
 		})
 	}
@@ -168,6 +180,10 @@ func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time
 		r.abort(fmt.Errorf("cannot inject a fault: %w", injected.Err))
 	}
 	merge(&r.found, &injected.Case)
+	r.injected = injected
+	if injected.Failovers != "" {
+		r.facts = append(r.facts, report.Fact{Name: "failovers", Value: injected.Failovers})
+	}
 	stop()
 	r.pauses.resumeAll(r.sessions)
 	clients.Wait()
@@ -212,13 +228,15 @@ func (r *run) inspectNodes() {
 			damaged[exit.Node] = true
 		case process.DiskError:
 			r.found.Evidence.Add("exits of nodes after disk errors", 1)
+		case process.Expected:
+			r.found.Evidence.Add("expected exits of nodes", 1)
 		case process.LateDamage:
 			r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d served with corrupted data, and exited later (%s). "+
 				"That is right if it had just noticed the damage, and a bug otherwise.%s", exit.Node, exit.Status, LastOutput(exit.Output)))
 		default:
 			if !reported[exit.Node] {
 				reported[exit.Node] = true
-				context := strings.Join(append([]string{LastOutput(exit.Output)}, r.describeCrashes(exit.At, exit.At)...), "\n")
+				context := strings.Join(append([]string{LastOutput(exit.Output)}, r.describeCrashes([]int{int(exit.Node)}, exit.At, exit.At)...), "\n")
 				r.found.Violations = append(r.found.Violations, *verdict.Violationf("process", "died",
 					"node %d exited by itself (%s)%s", exit.Node, exit.Status, context).On(0, exit.Node))
 			}
@@ -231,11 +249,18 @@ func (r *run) inspectNodes() {
 	}
 }
 
-func (r *run) describeCrashes(from, to time.Time) []string {
+func (r *run) describeCrashes(nodes []int, from, to time.Time) []string {
 	if r.servers == nil {
 		return nil
 	}
-	return r.servers.DescribeCrashes(r.began, from, to)
+	return r.servers.DescribeCrashes(nodes, r.began, from, to)
+}
+
+func (r *run) outputBetween(node int, from, to time.Time) string {
+	if r.servers == nil {
+		return ""
+	}
+	return r.servers.OutputBetween(uint64(node), from, to)
 }
 
 // coverage adds what the run has tested to its findings and its report, and returns the summary.
@@ -251,6 +276,7 @@ func (r *run) coverage() []report.Fact {
 	}
 	c := r.servers.Coverage(writes)
 	merge(&r.found, &c.Case)
+	c.Facts = slices.Concat(r.facts, c.Facts)
 	r.Settings = slices.Concat([]report.Section{{Title: "Coverage", Facts: c.Facts}}, r.Settings, c.Details)
 	return c.Facts
 }
@@ -264,7 +290,7 @@ func (r *run) check(ctx context.Context) *workload.Checked {
 	defer cancel()
 	return r.Workload.Check(ctx, &workload.Run{
 		Entries: r.recorder.entries, Events: r.Course.End(), Began: r.began,
-		Nodes: r.Faults.Nodes, Clients: r.Clients, Excused: r.excused, Seed: r.Faults.Seed, Crashes: r.describeCrashes,
+		Nodes: r.Faults.Nodes, Clients: r.Clients, Excused: r.excused, Seed: r.Faults.Seed, Crashes: r.describeCrashes, Output: r.outputBetween,
 	})
 }
 

@@ -39,13 +39,16 @@ func NewDir(parent, name string) (string, error) {
 	}
 }
 
-// save writes the verdict, the schedule, the events, the history and the report.
+// save writes the verdict, the schedule, the script, the events, the history and the report.
 func (r *run) save(res *Result, checked *workload.Checked) error {
 	err := errors.Join(
 		workload.WriteFile(filepath.Join(r.Dir, "verdict.json"), res.Verdict.Encode),
 		workload.WriteFile(filepath.Join(r.Dir, "events.jsonl"), r.Course.End().Write),
 		os.WriteFile(filepath.Join(r.Dir, "schedule.txt"), []byte(r.Faults.Describe()), 0o644),
 	)
+	if r.SaveScript != nil && r.injected != nil {
+		err = errors.Join(err, r.SaveScript(r.injected.Script, r.injected.Lasted))
+	}
 	if checked.Write != nil {
 		page := workload.Page{
 			Title: "attack on " + r.Name, Verdict: res.Verdict, Settings: r.Settings, Replay: r.Replay,

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"sync/atomic"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type session struct {
 	healed, final bool
 	// stranded is set if the client's node was down when the final reads ended.
 	stranded bool
+	// refusing is set if the client's node has refused its last operation.
+	refusing atomic.Bool
 }
 
 func newSession(r *run, number, node int) *session {
@@ -44,8 +47,11 @@ func (s *session) Do(ctx context.Context, op driver.Op) workload.Entry {
 	id := s.run.recorder.invoke(s, op)
 	// The history keeps op, so a driver that fills in the steps must not change it.
 	op.Steps = slices.Clone(op.Steps)
+	sent := time.Now()
 	result, err := s.call(ctx, op)
-	return s.run.recorder.complete(id, result, err)
+	e := s.run.recorder.complete(id, result, err)
+	s.run.observe(&e, s.node, sent)
+	return e
 }
 
 // call performs an operation without recording it.
@@ -54,8 +60,16 @@ func (s *session) call(ctx context.Context, op driver.Op) (driver.Result, error)
 	defer cancel()
 	began := time.Now()
 	result, err := s.client.Do(ctx, op)
-	if err == nil && s.run.servers != nil {
-		s.run.servers.Served(uint64(s.node), began)
+	if result.Node < 0 || result.Node > s.run.Faults.Nodes {
+		result.Node = 0
+	}
+	if servers := s.run.servers; servers != nil {
+		// Some clients report any failure to connect as a refusal, so the node must have been reached.
+		failed, definite := errors.AsType[*driver.FailedError](err)
+		s.refusing.Store(definite && failed.Rule != driver.NotSent && servers.Visited(uint64(s.node)))
+		if err == nil || s.run.followersRefuse && s.refusing.Load() {
+			servers.Served(uint64(s.node), began)
+		}
 	}
 	if _, fatal := errors.AsType[*driver.FatalError](err); fatal {
 		s.run.abort(fmt.Errorf("client %d: %w", s.number, err))
@@ -71,4 +85,13 @@ func (s *session) Note(op driver.Op, perform func() driver.Result) workload.Entr
 func (s *session) Critical(ctx context.Context) {
 	s.run.pauses.offerCritical(ctx, s)
 	s.gate.wait(ctx.Done())
+}
+
+// probeIfRejoining finds out when a restarted node serves again, even if it is a replica that
+// refuses all operations of the workload. One client of each node does that.
+func (s *session) probeIfRejoining(ctx context.Context) {
+	r := s.run
+	if r.Faults.Reactive && s.number <= r.Faults.Nodes && s.refusing.Load() && !slices.Contains(r.servers.Serving(), uint64(s.node)) {
+		_, _ = s.call(ctx, r.Workload.Probe()) // The call takes note of a success.
+	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // pollInterval is the time between two probes, and between two looks at the nodes' processes.
@@ -23,8 +25,12 @@ const shownLines = 15
 // slowStart is the time after which a wait is reported.
 const slowStart = 8 * time.Second
 
-// start starts the system and the clients, and waits until each client has succeeded once. It gives
-// up as soon as a node exits.
+// followerGrace is how long a node must refuse clients, while another serves them, before it counts
+// as a follower instead of a node that is still starting.
+const followerGrace = 5 * time.Second
+
+// start starts the system and the clients, and waits until the cluster serves. It gives up as soon
+// as a node exits unexpectedly.
 func (r *run) start(ctx context.Context) error {
 	r.journal.enter("starting")
 	ctx, fail := context.WithCancelCause(ctx)
@@ -55,7 +61,7 @@ func (r *run) start(ctx context.Context) error {
 }
 
 func (r *run) exitAtStart() error {
-	exits := r.System.Exits()
+	exits := slices.DeleteFunc(r.System.Exits(), func(e process.Exit) bool { return e.Excuse == process.Expected })
 	if len(exits) == 0 {
 		return nil
 	}
@@ -91,9 +97,10 @@ func (r *run) begin(ctx context.Context) error {
 	return nil
 }
 
-// probe repeats the workload's probe on each client until it succeeds.
+// probe repeats the workload's probe on each client until it succeeds, or until the client's node
+// turns out to be a follower that refuses clients.
 func (r *run) probe(ctx context.Context) error {
-	errs := r.eachSession(ctx, r.Ready, func(ctx context.Context, s *session) error {
+	errs, followers := r.eachSessionButFollowers(ctx, r.Ready, followerGrace, func(ctx context.Context, s *session) error {
 		return Retry(ctx, func() error {
 			_, err := s.call(ctx, r.Workload.Probe())
 			return err
@@ -111,6 +118,13 @@ func (r *run) probe(ctx context.Context) error {
 				node, r.Ready, i+1, err, LastOutput(r.System.Output(uint64(node))))
 		}
 	}
+	for _, s := range followers {
+		r.followersRefuse, r.hasPrimaries = true, true
+		r.servers.Served(uint64(s.node), time.Now())
+		if s.number <= r.Faults.Nodes {
+			r.journal.log(fmt.Sprintf("node %d refuses clients, and counts as a follower", s.node))
+		}
+	}
 	return nil
 }
 
@@ -118,13 +132,13 @@ func (r *run) probe(ctx context.Context) error {
 // would hit other nodes throughout the run.
 func (r *run) awaitLeader(ctx context.Context) error {
 	find := r.System.Target().Leader
-	if find == nil {
+	if find == nil || !r.Faults.RequireFailover && r.servers != nil { // A driver need not know a leader.
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Ready)
 	defer cancel()
 	err := Retry(ctx, func() error {
-		id, err := find(ctx)
+		id, err := find(ctx, r.nodes.Running())
 		if err == nil && id == 0 {
 			err = errors.New("the leader command names no node; its output is in clients.log")
 		}

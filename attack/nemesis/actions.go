@@ -45,6 +45,8 @@ func (x *Executor) signal(ctx context.Context, doing string, id uint64, do func(
 
 // stop kills a node until the fault ends, without counting that as an effect.
 func (x *Executor) stop(ctx context.Context, a *Active, id uint64) bool {
+	x.signaling.Lock()
+	defer x.signaling.Unlock()
 	if !x.signal(ctx, "killing", id, x.target.Nodes.Kill) {
 		return false
 	}
@@ -62,8 +64,25 @@ func (x *Executor) Kill(ctx context.Context, a *Active, ids ...uint64) {
 	}
 }
 
+// Stop stops a node until the fault ends, unless it is down. It reports whether the node had to be
+// killed, because it had not ended when ctx did.
+func (x *Executor) Stop(ctx context.Context, a *Active, id uint64) (killed bool) {
+	stop := func(ctx context.Context, id uint64) error {
+		graceful, err := x.target.Operator.Stop(ctx, id)
+		killed = err == nil && !graceful
+		return err
+	}
+	if x.signal(ctx, "stopping", id, stop) {
+		a.Killed = append(a.Killed, id)
+		a.Effects++
+	}
+	return killed
+}
+
 // Restart starts a node if it is a member and down.
 func (x *Executor) Restart(ctx context.Context, id uint64) error {
+	x.signaling.Lock()
+	defer x.signaling.Unlock()
 	if !slices.Contains(x.target.Nodes.Members(), id) || x.running(id) {
 		return nil
 	}
@@ -73,6 +92,8 @@ func (x *Executor) Restart(ctx context.Context, id uint64) error {
 
 // Pause pauses those of the nodes that run and are not paused yet, until the fault ends.
 func (x *Executor) Pause(ctx context.Context, a *Active, ids ...uint64) {
+	x.signaling.Lock()
+	defer x.signaling.Unlock()
 	for _, id := range ids {
 		if !x.paused(id) && x.signal(ctx, "pausing", id, x.target.Nodes.Pause) {
 			x.pausedBy[id] = a
@@ -104,6 +125,8 @@ func (x *Executor) resume(ctx context.Context, a *Active) {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), resumeGrace)
 		defer cancel()
 	}
+	x.signaling.Lock()
+	defer x.signaling.Unlock()
 	for _, id := range a.Paused {
 		if x.pausedBy[id] != a {
 			continue // Another fault has killed the node in the meantime.
@@ -122,16 +145,33 @@ func (x *Executor) resume(ctx context.Context, a *Active) {
 
 // Disturb applies a rule to links until the fault ends. It may be called once for each fault.
 func (x *Executor) Disturb(a *Active, links []relay.Link, rule relay.Rule) {
-	if len(links) == 0 {
-		return
+	rules := map[relay.Link]relay.Rule{}
+	for _, l := range links {
+		rules[l] = rule
 	}
-	x.changeRules(func() { a.links, a.rule, a.before = links, rule, effectsOf(rule, x.target.Network.Effects(links...)) })
+	x.disturb(a, rules)
+}
+
+func (x *Executor) disturb(a *Active, rules map[relay.Link]relay.Rule) {
+	if len(rules) > 0 {
+		x.changeRules(func() { a.rules, a.before = rules, x.linkEffects(rules) })
+	}
+}
+
+// linkEffects returns the effects so far that some rules can have caused on their links.
+func (x *Executor) linkEffects(rules map[relay.Link]relay.Rule) (sum int64) {
+	for l, rule := range rules {
+		sum += effectsOf(rule, x.target.Network.Effects(l))
+	}
+	return sum
 }
 
 // LosePower cuts the power of nodes until the fault ends, and returns what they lost.
 func (x *Executor) LosePower(ctx context.Context, a *Active, ids ...uint64) []process.PowerLoss {
 	losses, err := x.target.Power.LosePower(ctx, ids...)
 	x.Try("cutting the power", err)
+	x.signaling.Lock()
+	defer x.signaling.Unlock()
 	for _, loss := range losses {
 		if loss.Killed {
 			delete(x.pausedBy, loss.Node)
@@ -195,11 +235,11 @@ func (x *Executor) Wipe(ctx context.Context, a *Active, id uint64) int {
 
 // Corrupt kills a node until the fault ends, and damages one of its files. It returns a description
 // of the damage, or "" if there is none. A node that is down already is left alone.
-func (x *Executor) Corrupt(ctx context.Context, a *Active, id, seed uint64) string {
+func (x *Executor) Corrupt(ctx context.Context, a *Active, id, seed uint64, pattern string) string {
 	if !x.stop(ctx, a, id) {
 		return ""
 	}
-	damage, err := x.target.Disks.Corrupt(ctx, id, seed)
+	damage, err := x.target.Disks.Corrupt(ctx, id, seed, pattern)
 	if x.Try("corrupting", err) && damage != "" {
 		a.Effects++
 	}

@@ -17,37 +17,42 @@ const (
 	seriesGap = 60 * time.Millisecond
 	// Second crashes take at most one of this many parts of the time.
 	recrashShare = 6
+	// In a cluster, at most one of this many crashes is a second crash.
+	clusterRecrashShare = 4
 	// aftermath is how long nodes work with a repaired disk before they lose power.
 	aftermath = 250 * time.Millisecond
 )
 
-// crash carries out a kill or a power loss, or a series of them.
-func (in *injector) crash(ctx context.Context, s Step) {
+// crash carries out a kill or a power loss, or a series of them. It reports whether nodes have
+// crashed again during their recovery.
+func (in *injector) crash(ctx context.Context, s Step) (twice bool) {
 	random, until := rand.New(rand.NewPCG(in.plan.Seed, uint64(s.At))), in.x.Elapsed()+s.For
 	for {
-		in.crashOnce(ctx, s, random)
+		twice = in.crashOnce(ctx, s, random)
 		// Otherwise a server that recovers slowly would never get to acknowledge anything.
 		if len(s.Nodes) == in.plan.Nodes && !in.awaitService(s.Nodes, in.plan.For) {
-			return
+			return twice
 		}
-		if !s.Series || in.x.Elapsed() >= until || !in.wait(time.Duration(random.Int64N(int64(seriesGap)))) {
-			return
+		if !s.series() || in.x.Elapsed() >= until || !in.wait(time.Duration(random.Int64N(int64(seriesGap)))) {
+			return twice
 		}
 	}
 }
 
 // crashOnce crashes nodes while they serve, and sometimes again while they recover.
-func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
+func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) (twice bool) {
 	aim := disk.PowerLoss
 	if s.Kind == Kill {
 		aim = disk.Kill
 	}
 	a := in.strike(ctx, s, aim)
+	in.noteCrash(0)
+	in.hold(s)
 	downtime := s.For
-	if s.Series {
+	if s.series() {
 		downtime = 0
 	}
-	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.hasTimeToRecrash(s); downtime = 0 {
+	for ; in.wait(downtime) && in.target.Crashes != nil && len(a.Killed) > 0 && in.mayRecrash(s, twice); downtime = 0 {
 		next, began := s, in.x.Elapsed()
 		aim = disk.PowerLossAtStart
 		if s.Kind == Kill {
@@ -58,7 +63,10 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 		if in.target.Crashes.Unexplored(a.Killed[0], aim) {
 			chance = 0.7
 		}
-		if s.Kind == Kill && in.plan.losesPowerAnywhere() && random.IntN(2) == 0 {
+		if s.Mode == modeTwice {
+			chance = 1
+		}
+		if s.Kind == Kill && in.plan.losesPowerAnywhere() && in.plan.Script == nil && random.IntN(2) == 0 {
 			next.Kind, aim = PowerLoss, disk.PowerLossAtFirstSync
 		} else if random.Float64() >= chance {
 			break
@@ -69,14 +77,34 @@ func (in *injector) crashOnce(ctx context.Context, s Step, random *rand.Rand) {
 		in.end(ctx, a, s, 0)
 		next.Nodes = a.Killed
 		a, s = in.strike(ctx, next, aim), next
-		in.recrashing += in.x.Elapsed() - began
+		twice = true
+		in.noteCrash(in.x.Elapsed() - began)
 	}
 	in.end(ctx, a, s, 0)
+	return twice
 }
 
-// hasTimeToRecrash reports whether a second crash would leave enough time for the scheduled faults.
-func (in *injector) hasTimeToRecrash(s Step) bool {
-	return !s.Opening && in.recrashing < in.x.Elapsed()/recrashShare
+// noteCrash counts a crash. recrashing is the time that it has taken if it is a second crash.
+func (in *injector) noteCrash(recrashing time.Duration) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.crashes++
+	if recrashing > 0 {
+		in.recrashes++
+		in.recrashing += recrashing
+	}
+}
+
+// mayRecrash reports whether a crash during the recovery may follow. It has to leave enough time
+// for the scheduled faults, and in a cluster most crashes must hit nodes that serve.
+func (in *injector) mayRecrash(s Step, hasRecrashed bool) bool {
+	if s.Mode == modeOnce || s.Mode == modeTwice {
+		return s.Mode == modeTwice && !hasRecrashed
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	rare := in.plan.Nodes == 1 || (in.recrashes+1)*clusterRecrashShare <= in.crashes+1
+	return rare && !s.Opening && in.recrashing < in.x.Elapsed()/recrashShare
 }
 
 // strike waits for a crash point, and begins a crash there.
@@ -114,7 +142,7 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 	failure := disk.Full
 	if s.Kind == SyncError {
 		failure = disk.OneSyncFails
-		if s.Severe {
+		if s.Mode == modeSevere {
 			failure = disk.SyncsFail
 		}
 	}
@@ -143,7 +171,7 @@ func (in *injector) failDisks(ctx context.Context, a *Active, s Step) {
 		repair()
 		breakDisks()
 		// A server that writes into preallocated files may need no space until it starts again.
-		if s.Severe || failed == 0 {
+		if s.Mode == modeSevere || failed == 0 {
 			in.x.Kill(ctx, a, s.Nodes...)
 			restart()
 			in.awaitService(s.Nodes, searchTime)

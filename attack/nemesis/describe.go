@@ -28,6 +28,9 @@ func (p Plan) Describe() string {
 			}
 		}
 	}
+	if p.Script != nil {
+		return p.describeScript(steps)
+	}
 	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	var b strings.Builder
 	for _, s := range steps[:min(len(steps), maxDescribed)] {
@@ -48,7 +51,7 @@ func (p Plan) describe(s Step) string {
 		who, subject, others = "the leader", "the leader is", "the other nodes"
 	}
 	everyNode, again := len(s.Nodes) == n, ""
-	if s.Series {
+	if s.series() {
 		again = ", again and again"
 	}
 	switch s.Kind {
@@ -63,7 +66,11 @@ func (p Plan) describe(s Step) string {
 		switch {
 		case p.Messages:
 			return text + " (messages are dropped)"
-		case s.Reset:
+		case s.Mode == modeInbound:
+			return text + " (one-way: nothing reaches " + who + ")"
+		case s.Mode == modeOutbound:
+			return text + " (one-way: nothing leaves " + who + ")"
+		case s.Mode == modeReset:
 			return text + " (connections are reset)"
 		}
 		return text + " (connections stall)"
@@ -89,6 +96,16 @@ func (p Plan) describe(s Step) string {
 		return "the load rises to five times its rate"
 	case Kill:
 		return subject + " killed" + again
+	case Stop:
+		if p.Faults[s.Fault].Start != "" {
+			return subject + " stopped for an upgrade"
+		}
+		return subject + " stopped"
+	case Command:
+		if run := p.Faults[s.Fault].Run; run != "" {
+			return fmt.Sprintf("`%.60s` for %s", strings.Join(strings.Fields(run), " "), who)
+		}
+		return fmt.Sprintf("%T for %s", p.Faults[s.Fault].Action, who)
 	case Pause:
 		return subject + " paused"
 	case PowerLoss:
@@ -98,12 +115,12 @@ func (p Plan) describe(s Step) string {
 	case Corrupt:
 		return subject + " killed and corrupted"
 	case SyncError:
-		if s.Severe {
+		if s.Mode == modeSevere {
 			return "the syncs of " + who + " fail until the power is lost"
 		}
 		return "a sync of " + who + " fails, and later the power is lost"
 	case FullDisk:
-		if s.Severe {
+		if s.Mode == modeSevere {
 			who += ", also during a restart"
 		}
 		return "there is no space on " + who + ", and later the power is lost"
@@ -112,7 +129,7 @@ func (p Plan) describe(s Step) string {
 		if s.Offset < 0 {
 			direction = "behind"
 		}
-		if s.Flicker {
+		if s.Mode == modeFlicker {
 			return fmt.Sprintf("the time on %s flickers between right and %v %s", who, s.Offset.Abs(), direction)
 		}
 		return fmt.Sprintf("the time on %s is %v %s", who, s.Offset.Abs(), direction)

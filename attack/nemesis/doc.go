@@ -1,8 +1,9 @@
 // Package nemesis schedules faults, carries them out, and counts their effects.
 //
 // A Plan lists the faults that a test asks for. Plan.Schedules turns it into schedules, and Inject
-// applies them to a Target, side by side. Inject is built on the Executor, which callers with
-// schedules of their own use directly.
+// applies them to a Target, side by side. A Plan can also have a script, whose steps are injected
+// once each. Inject is built on the Executor, which callers with schedules of their own use
+// directly.
 //
 // Invariants:
 //
@@ -12,7 +13,8 @@
 //	NEMESIS-2  Unless Fault.Nodes says otherwise, a fault hits at most Plan.Tolerates nodes (but
 //	           at least one), and wipes and corruptions together damage at most Plan.Tolerates
 //	           distinct nodes in a run. Power losses and disk errors are the exception: they also
-//	           hit all nodes. Faults that can take a node down never overlap each other.
+//	           hit all nodes. Faults that can take a node down never overlap each other,
+//	           except in a script.
 //	NEMESIS-3  A fault that cannot be carried out is an error, and is never replaced by a weaker
 //	           one. A node that has already exited is skipped.
 //	NEMESIS-4  A fault counts only by its effects: nodes that were killed or paused, bytes that
@@ -23,4 +25,8 @@
 //	NEMESIS-5  The link rules of overlapping faults add up, and the end of a fault undoes only
 //	           that fault. After healing, no link has a rule, no node or client is paused, and all
 //	           disks and clocks work.
+//	NEMESIS-6  In a reactive plan, a restarted node counts as down until it serves, and every second
+//	           fault that isolates a node that takes writes lasts until another node has
+//	           acknowledged one. Each wait ends after Plan.Patience. The run lasts until each
+//	           listed fault has been injected, even if the waits take it beyond Plan.For.
 package nemesis

@@ -16,8 +16,8 @@ import (
 
 // Executor applies faults to a target, undoes them, and counts their effects. Faults may overlap.
 //
-// A fault starts with Begin and methods such as Kill, and ends with End or Heal. The calls for
-// faults of nodes must come one at a time. Other faults may have goroutines of their own.
+// A fault starts with Begin and methods such as Kill, and ends with End or Heal. Each fault may
+// have a goroutine of its own.
 type Executor struct {
 	// IgnoreExits drops the error of an operation on a node that exits just as it is applied. It is
 	// for callers that learn about such exits in another way.
@@ -26,7 +26,10 @@ type Executor struct {
 	target Target
 	course *course.Course
 	begun  time.Time
-	// pausedBy has the fault that holds each paused node.
+
+	// signaling is held while a node is killed, started, paused or resumed. It guards pausedBy,
+	// which has the fault that holds each paused node.
+	signaling sync.Mutex
 	pausedBy map[uint64]*Active
 
 	mu sync.Mutex
@@ -49,8 +52,8 @@ type Active struct {
 	// Effects counts the effects (NEMESIS-4). End adds the effects on links.
 	Effects uint64
 
-	links        []relay.Link
-	rule         relay.Rule
+	targets      []int
+	rules        map[relay.Link]relay.Rule
 	before       int64
 	resumeClient func(context.Context) error
 }
@@ -75,7 +78,7 @@ func (x *Executor) Begin(name string, targets []int) *Active {
 	defer x.mu.Unlock()
 	x.recorded++
 	x.course.Add(events.Event{Kind: events.Fault, Fault: x.recorded, Name: name, Targets: targets})
-	x.active = append(x.active, &Active{Name: name, Number: x.recorded})
+	x.active = append(x.active, &Active{Name: name, Number: x.recorded, targets: targets})
 	return x.active[len(x.active)-1]
 }
 
@@ -90,8 +93,8 @@ func (x *Executor) End(ctx context.Context, a *Active) {
 	if i < 0 {
 		return
 	}
-	if len(a.links) > 0 {
-		x.changeRules(func() { a.Effects += uint64(effectsOf(a.rule, x.target.Network.Effects(a.links...)) - a.before) })
+	if len(a.rules) > 0 {
+		x.changeRules(func() { a.Effects += uint64(x.linkEffects(a.rules) - a.before) })
 	}
 	x.resume(ctx, a)
 	for _, id := range a.Killed {
@@ -127,11 +130,18 @@ func (x *Executor) changeRules(change func()) {
 	rules := map[relay.Link]relay.Rule{}
 	maps.Copy(rules, x.baseline)
 	for _, a := range x.active {
-		for _, l := range a.links {
-			rules[l] = merge(rules[l], a.rule)
+		for l, rule := range a.rules {
+			rules[l] = merge(rules[l], rule)
 		}
 	}
 	x.target.Network.Set(rules)
+}
+
+// troubled reports whether an active fault isolates a node.
+func (x *Executor) troubled(id uint64) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.ContainsFunc(x.active, func(a *Active) bool { return Kind(a.Name).isolates() && slices.Contains(a.targets, int(id)) })
 }
 
 // Try reports whether err is nil. Otherwise it records the error, after what was being done.

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,12 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
-const (
-	// searchTime is how long a step waits for a leader, or for a client that it can pause.
-	searchTime = 5 * time.Second
-	// leaderPoll is the time between two queries for the leader.
-	leaderPoll = 200 * time.Millisecond
-)
+// searchTime is how long a step waits for a leader, or for a client that it can pause.
+const searchTime = 5 * time.Second
 
 // Report is the result of Inject.
 type Report struct {
@@ -31,11 +28,17 @@ type Report struct {
 	Err error
 	// Ended is when the last fault ended. It is zero if there was none.
 	Ended time.Time
+	// Script has the steps as they were carried out, and Lasted is the time for all of them.
+	Script []ScriptStep
+	Lasted time.Duration
+	// Failovers says how many failovers there were, or why there was none. It is empty unless the
+	// plan is reactive.
+	Failovers string
 }
 
-// Inject applies the schedule of a plan to a target. It returns after Plan.For, or after the first
-// error, with all faults ended and all nodes restarted. If ctx ends, it returns promptly, restarts
-// no node, and reports the case as undecided. The course and log may be nil.
+// Inject applies the schedule of a plan to a target. It returns after Plan.For and its overtime,
+// or after the first error, with all faults ended and all nodes restarted. If ctx ends, it returns
+// promptly, restarts no node, and reports the case as undecided. The course and log may be nil.
 func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(string)) *Report {
 	if err := p.Validate(); err != nil {
 		return &Report{Err: err}
@@ -43,25 +46,35 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	if err := p.Check(t); err != nil {
 		return &Report{Err: err}
 	}
-	in := &injector{plan: p, target: t, x: NewExecutor(t, c), log: log}
+	p.Patience = cmp.Or(p.Patience, DefaultPatience)
+	in := &injector{plan: p, target: t, x: NewExecutor(t, c), log: log, pace: newPace(), leaders: leaders{course: c}}
 	in.x.IgnoreExits = true
-	in.lasts, in.stop = context.WithTimeout(ctx, p.For)
+	in.lasts, in.stop = context.WithCancel(ctx)
 	defer in.stop()
-	var schedules sync.WaitGroup
+	stopFollowing := in.followLeaders(ctx)
+	var schedules, firstRounds sync.WaitGroup
 	for _, steps := range p.Schedules() {
-		schedules.Go(func() { in.play(ctx, steps) })
+		firstRounds.Add(1)
+		schedules.Go(func() { in.play(ctx, steps, sync.OnceFunc(firstRounds.Done)) })
 	}
+	in.awaitEnd(&firstRounds)
+	in.stop()
+	lasted := in.x.Elapsed()
 	schedules.Wait()
-	<-in.lasts.Done()
 	in.x.Heal(ctx)
 	in.restartExited(ctx)
+	in.awaitAftermath(ctx)
+	stopFollowing()
 
-	r := &Report{Case: verdict.Case{Evidence: *in.x.Evidence()}, Ended: in.x.lastEnd}
+	r := &Report{Case: verdict.Case{Evidence: *in.x.Evidence()}, Ended: in.x.lastEnd, Script: in.performed, Lasted: lasted}
+	slices.SortStableFunc(r.Script, func(a, b ScriptStep) int { return cmp.Compare(a.At, b.At) })
+	in.reportFailovers(r)
 	idle, ok := t.Network.(IdleNetwork)
 	unused := ok && idle.Unused()
 	for i, f := range p.Faults {
 		r.Case.Evidence.Add(p.Counter(i), 0)
-		if unused && f.Kind.affectsLinks() {
+		required := slices.ContainsFunc(r.Case.Requirements, func(q verdict.Requirement) bool { return q.Counter == p.Counter(i) })
+		if required || unused && f.Kind.affectsLinks() {
 			continue
 		}
 		r.Case.Requirements = append(r.Case.Requirements, verdict.Requirement{
@@ -76,11 +89,12 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	return r
 }
 
-// Counter returns the name of the counter for the injections of Faults[i] that had an effect.
+// Counter returns the name of the counter for the injections of Faults[i] that had an effect. The
+// steps of a script have one counter for each kind.
 func (p Plan) Counter(i int) string {
 	name := fmt.Sprintf("%s faults with an effect", p.Faults[i].Kind)
 	for j, f := range p.Faults {
-		if j != i && f.Kind == p.Faults[i].Kind {
+		if j != i && f.Kind == p.Faults[i].Kind && p.Script == nil {
 			return fmt.Sprintf("%s (entry %d)", name, i+1)
 		}
 	}
@@ -102,6 +116,8 @@ func (k Kind) effect() string {
 		return "it counts only if a node syncs a file in its data directory"
 	case FullDisk:
 		return "it counts only if a node creates or extends a file in its data directory"
+	case Command:
+		return "it counts only if it succeeds; clients.log has its errors"
 	case Clock:
 		return "it counts only if a node reads its wall clock"
 	case PauseClient:
@@ -122,10 +138,16 @@ type injector struct {
 	// fault is carried out and undone with the context of the run.
 	lasts context.Context
 	stop  context.CancelFunc
-	// recrashing is the time that second crashes have taken. Only the schedule of the nodes uses it.
-	recrashing time.Duration
+	pace    *pace
+	leaders leaders
 	// sawLeader is set once Target.Leader has named a node.
 	sawLeader atomic.Bool
+
+	mu sync.Mutex
+	// recrashes counts the second crashes among crashes, and recrashing is the time that they took.
+	crashes, recrashes int
+	recrashing         time.Duration
+	performed          []ScriptStep
 }
 
 func (in *injector) logf(k Kind, format string, args ...any) {
@@ -144,21 +166,53 @@ func (in *injector) wait(d time.Duration) bool {
 	return sleep.For(in.lasts, d)
 }
 
-// play carries out one schedule. If a step has ended late, half of the next quiet period may be
-// used to catch up.
-func (in *injector) play(ctx context.Context, steps iter.Seq[Step]) {
+// play carries out one schedule, and calls opened once each of its faults has been injected. If a
+// step has ended late, half of the next quiet period may be used to catch up.
+func (in *injector) play(ctx context.Context, steps iter.Seq[Step], opened func()) {
+	defer opened()
 	defer in.wait(0)
+	if in.plan.Script != nil {
+		in.playScript(ctx, slices.Collect(steps))
+		return
+	}
+	// late is the time that the schedule has spent waiting for the cluster.
+	var late time.Duration
 	for s := range steps {
-		switch {
-		case !in.wait(max(s.At-in.x.Elapsed(), s.Quiet/2)):
+		if !in.wait(max(s.At+late-in.x.Elapsed(), s.Quiet/2)) {
 			return
-		case s.Leader && !in.aimAtLeader(in.lasts, &s):
-		case s.Kind.crashes():
-			in.crash(ctx, s)
-		default:
-			in.inject(ctx, s)
+		}
+		if in.plan.Reactive {
+			late += in.performWhenReady(ctx, s)
+		} else if in.aimAtLeader(&s) {
+			in.perform(ctx, s)
+		}
+		if s.First {
+			in.pace.extend(late)
+		}
+		if !s.Opening {
+			opened()
 		}
 	}
+}
+
+// perform carries out a step whose nodes are known, and records it.
+func (in *injector) perform(ctx context.Context, s Step) {
+	began, aimed := in.x.Elapsed(), s
+	s.Leader = false
+	if in.lasts.Err() != nil || !in.runBefore(s) {
+		return
+	}
+	switch {
+	case s.Kind == Command:
+		in.command(ctx, s)
+	case !s.Kind.crashes():
+		in.inject(ctx, s)
+	case in.crash(ctx, s) && s.Mode == "":
+		aimed.Mode = modeTwice
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.performed = append(in.performed, in.plan.scriptStep(aimed, began))
 }
 
 func (in *injector) begin(s Step) *Active {
@@ -166,16 +220,20 @@ func (in *injector) begin(s Step) *Active {
 	for _, id := range s.Nodes {
 		targets = append(targets, int(id))
 	}
+	if in.plan.mayFailOver(s) {
+		in.pace.noteFault()
+	}
 	return in.x.Begin(string(s.Kind), targets)
 }
 
 // end undoes a fault, and counts it for its step. client is the one that it has paused, or 0.
 func (in *injector) end(ctx context.Context, a *Active, s Step, client int) {
+	in.runAfter(ctx, s)
 	in.x.End(ctx, a)
 	if a.Effects > 0 && s.Kind == in.plan.Faults[s.Fault].Kind {
 		in.x.Count(in.plan.Counter(s.Fault), 1)
 	}
-	if ctx.Err() == nil && len(in.x.Errors()) == 0 && !s.Series {
+	if ctx.Err() == nil && len(in.x.Errors()) == 0 && !s.series() && !in.plan.Faults[s.Fault].instant() {
 		in.logf(s.Kind, "%s", describeEnd(a, client))
 	}
 }
@@ -194,11 +252,15 @@ func (in *injector) inject(ctx context.Context, s Step) {
 		in.logf(s.Kind, "%s", in.plan.describe(s))
 		shifted, cancel := context.WithTimeout(in.lasts, s.For)
 		defer cancel()
-		a.Effects = ShiftClocks(shifted, in.target.Clocks, s.Offset, s.Flicker, s.Nodes...)
+		a.Effects = ShiftClocks(shifted, in.target.Clocks, s.Offset, s.Mode == modeFlicker, s.Nodes...)
 	case SlowSync, HangSync:
 		in.logf(s.Kind, "%s", in.plan.describe(s))
-		delayed, cancel := context.WithTimeout(in.lasts, s.For)
-		defer cancel()
+		delayed, cancel := context.WithCancel(in.lasts)
+		go func() {
+			defer cancel()
+			in.hold(s)
+			in.wait(s.For)
+		}()
 		a.Effects = DelaySyncs(delayed, in.target.Syncs, s.Delay, s.Nodes...)
 	case Burst:
 		in.logf(s.Kind, "%s", in.plan.describe(s))
@@ -207,57 +269,10 @@ func (in *injector) inject(ctx context.Context, s Step) {
 		in.failDisks(ctx, a, s)
 	default:
 		in.apply(ctx, a, s, "")
+		in.hold(s)
 		in.wait(s.For)
 	}
 	in.end(ctx, a, s, client)
-}
-
-// aimAtLeader replaces the nodes of a step with the leader. It reports whether the step can begin.
-func (in *injector) aimAtLeader(ctx context.Context, s *Step) bool {
-	s.Leader = false
-	if in.target.Leader == nil {
-		return true // Check has made sure that the step has a substitute.
-	}
-	id, err := in.findLeader(ctx, len(s.Nodes) == 0)
-	switch {
-	case ctx.Err() != nil:
-		return false
-	case id > uint64(in.plan.Nodes):
-		return in.x.Try("finding the leader", fmt.Errorf("there is no node %d", id))
-	case id != 0:
-		in.sawLeader.Store(true)
-		s.Nodes = []uint64{id}
-		in.logf(s.Kind, "the leader is node %d", id)
-	case len(s.Nodes) > 0 && err != nil:
-		in.logf(s.Kind, "choosing a node at random, because the leader was not found: %v", err)
-	case len(s.Nodes) > 0:
-	case err != nil && !in.sawLeader.Load():
-		// A query that has worked before probably fails because of the faults.
-		in.x.Try("finding the leader", err)
-	default:
-		in.logf(s.Kind, "skipped, because there is no leader")
-	}
-	return len(s.Nodes) > 0
-}
-
-// findLeader queries the leader, repeatedly if insist is set. Without a leader it returns 0, and
-// the error of the last query that was not cut short.
-func (in *injector) findLeader(ctx context.Context, insist bool) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
-	defer cancel()
-	var last error
-	for {
-		id, err := in.target.Leader(ctx)
-		if err == nil && id != 0 {
-			return id, nil
-		}
-		if ctx.Err() == nil {
-			last = err
-		}
-		if !insist || !sleep.For(ctx, leaderPoll) {
-			return 0, last
-		}
-	}
 }
 
 // apply begins a step that has nodes, and logs what it did. site is where a crash has stopped them.
@@ -265,9 +280,11 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 	var details []string
 	switch s.Kind {
 	case Partition, Delay, Throttle:
-		in.x.Disturb(a, s.links(in.plan.Nodes), s.rule())
+		in.x.disturb(a, s.linkRules(in.plan.Nodes))
 	case Kill:
 		in.x.Kill(ctx, a, s.Nodes...)
+	case Stop:
+		details = in.stopNodes(ctx, a, s)
 	case Pause:
 		in.x.Pause(ctx, a, s.Nodes...)
 	case PowerLoss:
@@ -282,12 +299,12 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 		}
 	case Corrupt:
 		for _, id := range s.Nodes {
-			if damage := in.x.Corrupt(ctx, a, id, s.Seed+id); damage != "" {
+			if damage := in.x.Corrupt(ctx, a, id, s.Seed+id, in.plan.Faults[s.Fault].Files); damage != "" {
 				details = append(details, fmt.Sprintf("node %d: %s", id, damage))
 			}
 		}
 	}
-	if len(a.links) == 0 {
+	if len(a.rules) == 0 {
 		hit := slices.Concat(a.Killed, a.Paused)
 		missed := slices.DeleteFunc(slices.Clone(s.Nodes), func(id uint64) bool { return slices.Contains(hit, id) })
 		if len(missed) > 0 && len(in.x.Errors()) == 0 {
@@ -297,14 +314,16 @@ func (in *injector) apply(ctx context.Context, a *Active, s Step, site string) {
 	}
 	if len(s.Nodes) > 0 {
 		once := s
-		once.Series = false // The log has a line for each crash of a series.
+		if s.series() {
+			once.Mode = modeOnce // The log has a line for each crash of a series.
+		}
 		what := in.plan.describe(once)
 		if site != "" {
 			what += " at " + site
 		}
 		details = slices.Insert(details, 0, what)
 	}
-	if s.Series {
+	if s.series() {
 		details = []string{strings.Join(details, "; ")}
 	}
 	for _, line := range details {
@@ -322,7 +341,7 @@ func describeEnd(a *Active, client int) string {
 		text = are(a.Killed) + " restarted"
 	case len(a.Paused) > 0:
 		text = are(a.Paused) + " resumed"
-	case len(a.links) > 0:
+	case len(a.rules) > 0:
 		text = "the network is restored"
 	}
 	if a.Effects == 0 {

@@ -38,11 +38,31 @@ func (s Step) rule() relay.Rule {
 	case s.Kind == Throttle:
 		limit, _ := ParseBandwidth(s.Bandwidth) // The plan is valid.
 		return relay.Rule{BytesPerSecond: limit, Shared: true}
-	case s.Reset:
+	case s.Mode == modeReset:
 		return relay.Rule{Cut: true}
 	}
 	return relay.Rule{Hold: relay.HoldBoth}
 }
+
+// linkRules returns the rules of a network fault in a cluster of n nodes.
+func (s Step) linkRules(n int) map[relay.Link]relay.Rule {
+	rules := map[relay.Link]relay.Rule{}
+	for _, l := range s.links(n) {
+		rule := s.rule()
+		// Either side may have opened a connection, so a one-way partition affects all links.
+		switch outbound := slices.Contains(s.Nodes, l.From); {
+		case !s.oneWay():
+		case outbound == (s.Mode == modeOutbound):
+			rule.Hold = relay.HoldForth
+		default:
+			rule.Hold = relay.HoldBack
+		}
+		rules[l] = rule
+	}
+	return rules
+}
+
+func (s Step) oneWay() bool { return s.Mode == modeInbound || s.Mode == modeOutbound }
 
 // merge returns the rule of a link to which two rules apply (NEMESIS-5).
 func merge(a, b relay.Rule) relay.Rule {

@@ -35,6 +35,13 @@ const (
 	// and its disk errors last about as long. The same goes for its kills if there are power losses,
 	// which can leave the same states and more.
 	singleQuiet = 500 * time.Millisecond
+	// Commands follow each other closely, so that other faults fall into them.
+	commandQuiet = 500 * time.Millisecond
+	// In a run of at least longRun, a node is sometimes absent for longAbsence, so that it falls too
+	// far behind for the log. Such faults take at most one of longShare parts of the time.
+	longRun     = 90 * time.Second
+	longAbsence = 30 * time.Second
+	longShare   = 3
 )
 
 // Step is one injection of a fault.
@@ -51,31 +58,34 @@ type Step struct {
 	Leader bool
 	// Bridge is a node that both sides of a partition still reach, or 0.
 	Bridge uint64
-	// Reset is set if a partition resets connections rather than stalling them.
-	Reset bool
+	// Mode is as in Fault. It is empty for a crash that may or may not be repeated in the recovery.
+	Mode string
 	// Delay is the latency of a Delay, a SlowSync or a HangSync.
 	Delay time.Duration
 	// Bandwidth is the limit of a Throttle.
 	Bandwidth string
 	// Seed chooses the damage of a Corrupt.
 	Seed uint64
-	// Series is set if a crash is repeated for the whole duration, as fast as the nodes recover.
-	Series bool
-	// Offset is the shift of a Clock, and Flicker is set if the clock keeps jumping back and forth.
-	Offset  time.Duration
-	Flicker bool
-	// Severe is set if a SyncError fails all syncs instead of one, or if the nodes have to recover
-	// from a kill during a FullDisk.
-	Severe bool
-	// Opening is set if a later fault of the schedule has yet to be injected for the first time.
-	Opening bool
+	// Offset is the shift of a Clock.
+	Offset time.Duration
+	// First is set for the first injection of a fault, and Opening if a later fault of the schedule
+	// has yet to be injected for the first time.
+	First, Opening bool
+	// Long is set for a long absence of a node.
+	Long bool
+	// Held is set if For counts from a failover. That is decided when the step begins.
+	Held bool
 }
+
+func (s Step) series() bool { return s.Mode == modeSeries }
 
 // tracks returns the indexes of the faults in each schedule.
 func (p Plan) tracks() (tracks [][]int) {
 	overlap := p.Overlap && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind.damages() })
 	for i, f := range p.Faults {
-		at := slices.IndexFunc(tracks, func(t []int) bool { return !overlap || p.Faults[t[0]].Kind.track() == f.Kind.track() })
+		at := slices.IndexFunc(tracks, func(t []int) bool {
+			return !overlap || p.Faults[t[0]].Kind.track() == f.Kind.track() && f.Kind != Command
+		})
 		if at < 0 {
 			at, tracks = len(tracks), append(tracks, nil)
 		}
@@ -106,6 +116,9 @@ func (p Plan) Schedules() (all []iter.Seq[Step]) {
 	if p.Validate() != nil {
 		return nil
 	}
+	if p.Script != nil {
+		return append(all, slices.Values(p.scriptSteps()))
+	}
 	for _, track := range p.tracks() {
 		all = append(all, func(yield func(Step) bool) {
 			s := newScheduler(p, track)
@@ -132,7 +145,7 @@ func (p Plan) Calm() time.Duration {
 	calm := p.For
 	for _, steps := range p.Schedules() {
 		for s := range steps {
-			calm = min(calm, s.At)
+			calm = min(calm, cmp.Or(s.At, s.Quiet))
 			break
 		}
 	}
@@ -151,6 +164,8 @@ type scheduler struct {
 	// before any is repeated.
 	drawn  []int
 	unused [][]selection
+	// absences counts the steps that could have been long, and long those that are.
+	absences, long int
 }
 
 func newScheduler(p Plan, track []int) *scheduler {
@@ -183,6 +198,7 @@ func (s *scheduler) firstRound() (round []Step) {
 	var total time.Duration
 	for i, fault := range s.track {
 		round = append(round, s.draw(fault))
+		round[i].First = true
 		round[i].Opening = i < len(s.track)-1
 		total += round[i].Quiet + round[i].For
 	}
@@ -224,9 +240,13 @@ func (s *scheduler) draw(i int) Step {
 	switch f.Kind {
 	case Partition:
 		// The selections come in a fixed order, and each one alternates between stalls and resets.
-		// So all combinations are tried before any is repeated.
+		// So all combinations are tried before any is repeated. Every third round is one-way.
 		selections, _ := s.plan.selections(f) // The plan is valid.
-		step.Reset = (s.drawn[i]%len(selections)+s.drawn[i]/len(selections))%2 == 1
+		round, place := s.drawn[i]/len(selections), s.drawn[i]%len(selections)
+		step.Mode = []string{modeStall, modeReset}[(round%3+place)%2]
+		if round%3 == 2 && !s.plan.Messages && selections[place].shape != all {
+			step.Mode = []string{modeInbound, modeOutbound}[(round/3+place)%2]
+		}
 	case Delay:
 		step.Delay = cmp.Or(f.Delay, s.between(lowLatency, highLatency))
 	case SlowSync:
@@ -238,32 +258,67 @@ func (s *scheduler) draw(i int) Step {
 	case Corrupt:
 		step.Seed = s.rand.Uint64()
 	case SyncError:
-		step.Severe = s.drawn[i]%2 == 0
+		step.Mode = []string{modeSevere, modeMild}[s.drawn[i]%2]
 	case FullDisk:
-		step.Severe = s.drawn[i]%3 == 2
+		step.Mode = []string{modeMild, modeMild, modeSevere}[s.drawn[i]%3]
 	case Clock:
 		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in turn.
 		size := float64(lowOffset) * math.Pow(float64(highOffset/lowOffset), s.rand.Float64())
-		step.Offset, step.Flicker = time.Duration(size).Round(time.Millisecond), s.drawn[i]%3 == 2 && f.Offset == 0
+		step.Offset, step.Mode = time.Duration(size).Round(time.Millisecond), modeJump
+		if s.drawn[i]%3 == 2 && f.Offset == 0 {
+			step.Mode = modeFlicker
+		}
 		if s.drawn[i]%2 == 0 {
 			step.Offset = -step.Offset
 		}
 		step.Offset = cmp.Or(f.Offset, step.Offset)
 	}
+	if f.instant() {
+		step.For = cmp.Or(f.For, shortest)
+		step.Quiet = cmp.Or(s.plan.Quiet, s.between(commandQuiet/2, commandQuiet*3/2))
+	}
+	if f.Kind.crashes() && (f.Before != "" || f.After != "" || s.plan.Script != nil) {
+		step.Mode = modeOnce
+	}
+	step.Mode = cmp.Or(f.Mode, step.Mode)
 	if !f.Kind.affectsClients() {
 		s.aim(&step, s.nextSelection(i))
 	}
 	if s.plan.Series {
 		s.hasten(&step)
 	}
+	if s.plan.Reactive {
+		s.prolong(&step)
+	}
 	s.drawn[i]++
 	return step
+}
+
+// prolong makes every second absence of a single node a long one, as far as the run has time.
+func (s *scheduler) prolong(step *Step) {
+	p := s.plan
+	open := p.Faults[step.Fault].For == 0 && s.drawn[step.Fault] > 0
+	if !open || p.For < longRun || step.Leader || len(step.Nodes) != 1 || !p.mayFailOver(*step) {
+		return
+	}
+	s.absences++
+	if s.absences%2 == 1 && time.Duration(s.long+1)*longAbsence <= p.For/longShare {
+		s.long++
+		step.Long, step.For = true, longAbsence
+	}
+}
+
+// mayFailOver reports whether a step isolates its nodes completely, and leaves enough others.
+func (p Plan) mayFailOver(s Step) bool {
+	few := p.Nodes > 1 && len(s.Nodes) < p.Nodes && len(s.Nodes) <= p.Tolerates
+	return few && s.Kind.isolates() && s.Bridge == 0 && !s.oneWay() && !s.series()
 }
 
 // hasten makes room for more crashes in a step, as far as the plan leaves its times open.
 func (s *scheduler) hasten(step *Step) {
 	p, open := s.plan, s.plan.Faults[step.Fault].For == 0
-	if step.Series = open && step.Kind.crashes() && len(step.Nodes) == p.Nodes; step.Series {
+	if open && step.Kind.crashes() && step.Mode == "" && len(step.Nodes) == p.Nodes {
+		step.Mode = modeSeries
 		step.For = s.between(s.scaled(longFault*2/3), s.scaled(longFault))
 	}
 	if p.Nodes > 1 || !step.Kind.crashes() && !step.Kind.failsDisk() {
@@ -298,7 +353,11 @@ func (s *scheduler) nextSelection(i int) selection {
 // aim sets the nodes of a step.
 func (s *scheduler) aim(step *Step, sel selection) {
 	order := s.victims
-	if !step.Kind.damages() {
+	switch {
+	case s.plan.Faults[step.Fault].Start != "": // An upgrade takes the nodes in turn.
+		next := s.drawn[step.Fault] % len(order)
+		order = slices.Concat(order[next:], order[:next])
+	case !step.Kind.damages():
 		order = shuffled(s.rand, slices.Clone(order))
 	}
 	step.Leader = sel.shape == leader

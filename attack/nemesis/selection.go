@@ -41,9 +41,11 @@ type selection struct {
 func (p Plan) selections(f Fault) ([]selection, error) {
 	s := shape(f.Nodes)
 	switch {
+	case s == "" && f.Start != "":
+		return []selection{{shape: one}}, nil
 	case s == "":
 		return p.defaultSelections(f.Kind), nil
-	case s == leader && !p.HasLeader:
+	case s == leader && !p.HasLeader && p.Script == nil:
 		return nil, errors.New("selecting the leader requires the setting leader, a command that prints the leader's ID or address")
 	case s == minority && p.Nodes < 3:
 		return nil, errors.New(`a cluster of fewer than 3 nodes has no minority: use "one"`)
@@ -75,7 +77,7 @@ func (p Plan) defaultSelections(k Kind) (out []selection) {
 		}
 	}
 	add(all, k.CutsPower())
-	add(leader, p.HasLeader && p.Nodes > 1 && !k.damages())
+	add(leader, (p.HasLeader || p.Reactive) && p.Nodes > 1 && !k.damages())
 	add(one, true)
 	add(tolerated, p.Tolerates > 1)
 	add(bridge, k == Partition && p.Nodes > 2 && p.Tolerates > 0)

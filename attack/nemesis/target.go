@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
+	"github.com/holdfastdb/holdfast/attack/driver"
 )
 
 // Nodes are the processes of a cluster, with IDs from 1. A method returns nil only if it took
@@ -94,8 +95,8 @@ type Disks interface {
 	// files that it removed.
 	Wipe(ctx context.Context, id uint64) (files int, err error)
 	// Corrupt flips a bit in one of a node's files, or truncates the file, as the seed chooses. It
-	// describes the damage, or returns "" if the node has no data.
-	Corrupt(ctx context.Context, id uint64, seed uint64) (damage string, err error)
+	// describes the damage, or returns "" if no file matches the pattern, which may be empty.
+	Corrupt(ctx context.Context, id uint64, seed uint64, pattern string) (damage string, err error)
 }
 
 // Clients are the clients of a run.
@@ -103,6 +104,30 @@ type Clients interface {
 	// PauseClient stops one client at the next place where that does harm, and returns its number.
 	// It returns 0 if ctx ends before any client has reached such a place.
 	PauseClient(ctx context.Context) (client int, resume func(context.Context) error, err error)
+}
+
+// Operator does what an administrator would. Its commands may have placeholders for the node.
+type Operator interface {
+	// RunFor runs a command, and fails unless its exit status is 0.
+	RunFor(ctx context.Context, id uint64, command string) error
+	// Stop ends a node with SIGTERM. If ctx ends first, it kills the node, which is not graceful.
+	Stop(ctx context.Context, id uint64) (graceful bool, err error)
+	// Upgrade replaces the command with which a node is started.
+	Upgrade(id uint64, command string) error
+	// EnvOf returns the environment for an Action on a node.
+	EnvOf(id uint64) driver.Env
+}
+
+// Service is what the clients know about the cluster.
+type Service interface {
+	// Primaries returns the node that takes the writes of each shard. It is empty if all nodes do.
+	Primaries() map[int]uint64
+	// TookOver reports whether a node other than the given ones has acknowledged a write that was
+	// sent after a time, for a shard of which they had taken the writes. Without nodes, it reports
+	// whether any such write was acknowledged.
+	TookOver(from []uint64, since time.Time) bool
+	// Rejoining returns the nodes that have been started again, and do not serve yet.
+	Rejoining() []uint64
 }
 
 // Target is what faults are applied to. A part is nil if the system does not have it.
@@ -117,6 +142,8 @@ type Target struct {
 	Clocks     Clocks
 	Syncs      Syncs
 	Load       Load
-	// Leader returns the ID of the probable leader, or 0 if there is none at present.
-	Leader func(ctx context.Context) (uint64, error)
+	Operator   Operator
+	Service    Service
+	// Leader asks some nodes in turn for the leader. It returns 0 if they know none at present.
+	Leader func(ctx context.Context, ask []uint64) (uint64, error)
 }

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"path/filepath"
 	"cmp"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ func (p Plan) Validate() error {
 		return driver.Settingf("tolerates", "tolerates must be between 0 and the number of nodes, %d", p.Nodes)
 	case p.For == 0:
 		return driver.Settingf("for", "the run needs a duration, such as 20s")
-	case len(p.Faults) > maxFaults:
+	case len(p.Faults) > maxFaults && p.Script == nil:
 		return driver.Settingf("faults", "at most %d faults can be listed; each one is repeated anyway", maxFaults)
 	}
 	if err := checkDuration("for", p.For); err != nil {
@@ -39,16 +40,34 @@ func (p Plan) Validate() error {
 	if err := checkDuration("quiet", p.Quiet); err != nil {
 		return err
 	}
+	if err := checkDuration("patience", p.Patience); err != nil {
+		return err
+	}
 	for i, f := range p.Faults {
-		if err := p.validateFault(f); err != nil {
-			return driver.Within(err, "faults", strconv.Itoa(i))
+		err := p.validateFault(f)
+		if err == nil && p.Script != nil {
+			err = p.validateScriptStep(i)
 		}
+		if err != nil {
+			return p.Within(err, i)
+		}
+	}
+	if p.Script != nil {
+		return nil
 	}
 	if needed := p.needed(); p.For < needed {
 		return driver.Settingf("for", "%v is too short to inject each fault once, with a quiet period before it: "+
 			"the run needs at least %v", p.For, needed)
 	}
 	return nil
+}
+
+// Within places an error below the setting of Faults[i]. It returns nil for nil.
+func (p Plan) Within(err error, i int) error {
+	if p.Script != nil {
+		return driver.Within(err, "script", strconv.Itoa(i))
+	}
+	return driver.Within(err, "faults", strconv.Itoa(i))
 }
 
 // checkDuration checks a setting for which 0 selects the default.
@@ -103,7 +122,43 @@ func (p Plan) validateFault(f Fault) error {
 		return driver.Within(err, "bandwidth")
 	}
 	_, err := p.selections(f)
-	return driver.Within(err, "nodes")
+	return cmp.Or(driver.Within(err, "nodes"), validateMode(f), validateCommands(f))
+}
+
+func validateMode(f Fault) error {
+	switch modes := f.Kind.modes(); {
+	case f.Mode == "":
+	case modes == nil:
+		return driver.Settingf("mode", "the fault %s has no modes", f.Kind)
+	case !slices.Contains(modes, f.Mode):
+		return driver.Within(suggest.Unknown("mode", f.Mode, modes), "mode")
+	case f.Kind.crashes() && f.Mode != modeOnce && (f.Before != "" || f.After != ""):
+		return driver.Settingf("mode", "a crash with commands before or after it happens only once")
+	case (f.Mode == modeInbound || f.Mode == modeOutbound) && f.Nodes == string(all):
+		return driver.Settingf("mode", "a one-way partition has two sides, so it cannot select all nodes")
+	}
+	return nil
+}
+
+func validateCommands(f Fault) error {
+	_, badPattern := filepath.Match(f.Files, "")
+	switch hasCommand := f.Run != "" || f.Undo != ""; {
+	case f.Kind == Command && f.Run == "" && f.Action == nil:
+		return errors.New(`the fault command needs the setting run, as in {kind: command, run: "myctl --server {client} compact"}`)
+	case f.Kind != Command && (hasCommand || f.Action != nil):
+		return fmt.Errorf("only the fault %q has run and undo; for commands around %q, use before and after", Command, f.Kind)
+	case hasCommand && f.Action != nil:
+		return errors.New("a fault has either commands or an Action")
+	case f.Kind.affectsClients() && (f.Before != "" || f.After != ""):
+		return fmt.Errorf("before and after run for the selected nodes, but %s selects none", f.Kind)
+	case f.Start != "" && f.Kind != Stop:
+		return driver.Settingf("start", "only the fault %q starts a node with another command", Stop)
+	case f.Files != "" && f.Kind != Corrupt:
+		return driver.Settingf("files", "only the fault %q has files", Corrupt)
+	case badPattern != nil:
+		return driver.Settingf("files", "%.64q is not a pattern such as *.wal", f.Files)
+	}
+	return nil
 }
 
 // Check returns a *driver.SettingError if a fault of the plan needs a part that the target lacks.
@@ -121,16 +176,18 @@ func (p Plan) Check(t Target) error {
 			lacks = "its nodes have no data directories"
 		case f.Kind == PauseClient && t.Clients == nil:
 			lacks = "its clients cannot be paused"
+		case (f.Kind == Command || f.Kind == Stop || f.Before != "" || f.After != "") && t.Operator == nil:
+			lacks = "it cannot run commands"
 		case f.Kind == Burst && t.Load == nil:
 			lacks = "it has no steady load"
 		case !f.Kind.affectsClients() && !f.Kind.affectsLinks() && t.Nodes == nil:
 			lacks = "its processes are not under the control of the test"
-		case f.Nodes == string(leader) && t.Leader == nil:
+		case f.Nodes == string(leader) && t.Leader == nil && !p.Reactive:
 			lacks = "its leader cannot be determined"
 		default:
 			continue
 		}
-		return driver.Within(fmt.Errorf("%s cannot be applied to this system: %s", f.Kind, lacks), "faults", strconv.Itoa(i))
+		return p.Within(fmt.Errorf("%s cannot be applied to this system: %s", f.Kind, lacks), i)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ type role struct {
 // newRoles returns roles with a default share of reads. If the options set the share, all clients
 // are alike.
 func newRoles(o *Options, share float64) *roles {
-	r := &roles{share: share, mixed: o.Expect == Durable, clients: map[int]*role{}, perNode: map[int]int{}}
+	r := &roles{share: vary(o, "reads", share, share/2, 2*share), mixed: o.durable(), clients: map[int]*role{}, perNode: map[int]int{}}
 	if o.Reads > 0 {
 		r.share, r.mixed = o.Reads, true
 	}

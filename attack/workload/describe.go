@@ -48,6 +48,9 @@ func request(op *driver.Op) string {
 	case driver.Txn:
 		return describeSteps(op.Steps, nil)
 	}
+	if described, ok := op.Custom.(fmt.Stringer); ok {
+		return printable(described.String())
+	}
 	if op.Custom != nil {
 		return text + " " + custom(op.Custom)
 	}
@@ -99,6 +102,9 @@ func describeSteps(steps, results []driver.Step) string {
 }
 
 func custom(v any) string {
+	if described, ok := v.(fmt.Stringer); ok {
+		return printable(described.String())
+	}
 	data, err := json.Marshal(v)
 	if err != nil {
 		return printable(fmt.Sprint(v))
@@ -165,18 +171,18 @@ func (run *Run) since(at int64) float64 { return float64(at-run.Began.UnixNano()
 
 func (run *Run) seconds(at int64) string { return fmt.Sprintf("%.2f s", run.since(at)) }
 
-// isWrite reports whether an operation of a built-in kind may change what later reads return.
-func isWrite(op *driver.Op) bool {
+// IsWrite reports whether an operation may change what later reads return.
+func IsWrite(op *driver.Op) bool {
 	switch op.Kind {
 	case driver.Write, driver.CAS, driver.Insert, driver.Add:
 		return true
 	}
-	return slices.ContainsFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead })
+	return op.Writes || slices.ContainsFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead })
 }
 
 // AcknowledgedWrite reports whether the entry is a write that has certainly taken effect.
 func (e *Entry) AcknowledgedWrite() bool {
-	return e.Outcome == history.OK && isWrite(&e.Op) && (e.Op.Kind != driver.CAS || e.Result.Applied)
+	return e.Outcome == history.OK && IsWrite(&e.Op) && (e.Op.Kind != driver.CAS || e.Result.Applied)
 }
 
 // countKeys returns the number of distinct keys in a run.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/internal/plural"
+	"github.com/holdfastdb/holdfast/checker/report"
 )
 
 // fault is the period of one fault.
@@ -58,10 +59,11 @@ func (run *Run) faultsAround(from, to int64) (during []fault, previous, next *fa
 	return during, previous, next
 }
 
+// describeFaults names the last few faults, from the latest backwards.
 func (run *Run) describeFaults(faults []fault) string {
 	const most = 3
 	var texts []string
-	for _, f := range faults[:min(len(faults), most)] {
+	for _, f := range slices.Backward(faults[max(0, len(faults)-most):]) {
 		text := f.name()
 		if f.to == math.MaxInt64 {
 			text += fmt.Sprintf(" (from %s)", run.seconds(f.from))
@@ -71,7 +73,7 @@ func (run *Run) describeFaults(faults []fault) string {
 		texts = append(texts, text)
 	}
 	if len(faults) > most {
-		texts = append(texts, plural.Of(len(faults)-most, "more fault"))
+		texts = append(texts, plural.Of(len(faults)-most, "earlier fault"))
 	}
 	return strings.Join(texts, " and ")
 }
@@ -105,5 +107,42 @@ func (run *Run) crashContext(f *Finding) []string {
 	for i := range f.Entries {
 		from, to = min(from, f.Entries[i].ReturnTime), max(to, f.Entries[i].ReturnTime)
 	}
-	return run.Crashes(time.Unix(0, cmp.Or(f.intact, from)), time.Unix(0, to))
+	return run.Crashes(f.nodes(), time.Unix(0, cmp.Or(f.intact, from)), time.Unix(0, to))
+}
+
+// nodes returns the nodes that are involved in a finding.
+func (f *Finding) nodes() []int {
+	nodes := slices.Clone(f.lacking)
+	for i := range f.Entries {
+		nodes = append(nodes, f.Entries[i].Node)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(nodes)))
+}
+
+// logLead is how long before a violation the report's excerpts of the logs begin.
+const logLead = 5 * time.Second
+
+// logs returns what the nodes of a finding have printed before it showed. For lost writes, that is
+// the time around their acknowledgment.
+func (run *Run) logs(f *Finding) (logs []report.RunLog) {
+	var at int64
+	for i := range f.Entries {
+		if e := &f.Entries[i]; !e.Final || at == 0 {
+			at = max(at, e.ReturnTime)
+		}
+	}
+	from, to := time.Unix(0, at).Add(-logLead), time.Unix(0, at)
+	if f.intact != 0 {
+		from, to = time.Unix(0, f.intact).Add(-logLead), time.Unix(0, f.intact).Add(logLead)
+	}
+	for _, node := range f.nodes() {
+		if run.Output == nil {
+			break
+		}
+		if lines := run.Output(node, from, to); lines != "" {
+			title := fmt.Sprintf("The log of node %d, up to %s", node, run.seconds(to.UnixNano()))
+			logs = append(logs, report.RunLog{Title: title, Lines: lines})
+		}
+	}
+	return logs
 }

@@ -18,6 +18,8 @@ const (
 	maxUnknown = 20
 	// recentKeys is the number of the newest keys that every client reads at the end.
 	recentKeys = 64
+	// eraWrites is the number of writes after which a keyring may change the life of its keys.
+	eraWrites = 400
 )
 
 // keyring has the keys of a workload, and replaces each after a number of writes (LOAD-1).
@@ -26,12 +28,17 @@ type keyring struct {
 	// limit is the number of writes for each key, or 0 if keys are never replaced.
 	limit  int
 	values atomic.Int64
+	// eras, if it is not nil, chooses the eras in which keys are short-lived. Some bugs need a key's
+	// first write, and others a long history of it.
+	eras *rand.Rand
 
 	mu     sync.Mutex
 	all    []string
 	active []activeKey
 	// claimed is the number of old keys that clients have taken for their final reads.
 	claimed int
+	// writes counts all writes, and eraLimit replaces limit during an era, unless it is 0.
+	writes, eraLimit int
 }
 
 type activeKey struct {
@@ -48,6 +55,10 @@ func newKeyring(o *Options, prefix string, keys, limit int) *keyring {
 		r.name = func(n int) string { return prefix + strconv.Itoa(n) }
 	}
 	keys = cmp.Or(o.Keys, keys)
+	// At the level durable, every client reads every key at the end, so there must be few.
+	if o.Seed != 0 && o.WritesPerKey == 0 && !o.durable() {
+		r.eras = rand.New(rand.NewPCG(o.Seed, eraWrites))
+	}
 	if o.SingleKey {
 		keys, r.limit = 1, 0
 	}
@@ -112,7 +123,10 @@ func (r *keyring) wrote(name string, outcome history.Outcome) {
 		if outcome == history.Unknown {
 			k.unknown++
 		}
-		if k.writes >= r.limit || k.unknown >= maxUnknown {
+		if r.writes++; r.eras != nil && r.writes%eraWrites == 0 {
+			r.eraLimit = []int{0, max(2, r.limit/4), 2}[r.eras.IntN(3)]
+		}
+		if k.writes >= cmp.Or(r.eraLimit, r.limit) || k.unknown >= maxUnknown {
 			*k = r.fresh()
 		}
 	})

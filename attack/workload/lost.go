@@ -77,7 +77,7 @@ func (l *loss) report(r *Review) {
 }
 
 func (m *missing) finding(run *Run, aspect, message string) Finding {
-	f := Finding{Oracle: oracleDurability, Aspect: aspect, Message: message, Entries: []Entry{*m.writes[0], *m.read}, timed: true}
+	f := Finding{Oracle: oracleDurability, Aspect: aspect, Message: message, Entries: []Entry{*m.writes[0], *m.read}, timed: true, lacking: m.nodes}
 	for _, e := range m.writes {
 		f.Marked = append(f.Marked, e.ID)
 	}

@@ -1,6 +1,9 @@
 package workload
 
 import (
+	"math/rand/v2"
+	"hash/crc32"
+	"errors"
 	"cmp"
 	"fmt"
 	"slices"
@@ -10,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 )
 
 // The levels of Options.Expect, apart from the isolation levels of the package consistency.
@@ -19,6 +23,8 @@ const (
 	Linearizable = "linearizable"
 	// Durable means that the final reads reflect all acknowledged writes.
 	Durable = "durable"
+	// Sessions adds to Durable that each client reads its own writes, and that its reads only grow.
+	Sessions = "session"
 	// Fenced means that the fencing tokens of a lock are unique and increase.
 	Fenced = "fenced"
 )
@@ -52,7 +58,7 @@ var definitions = []definition{
 		name: "register", levels: []string{Linearizable}, aliases: map[string]string{string(consistency.StrictSerializable): Linearizable},
 		required: []driver.Kind{driver.Read, driver.Write}, optional: []driver.Kind{driver.CAS}, build: newRegister,
 	},
-	{name: "set", levels: []string{Linearizable, Durable}, aliases: objectAliases, required: []driver.Kind{driver.Insert, driver.Members}, build: newSet},
+	{name: "set", levels: []string{Linearizable, Sessions, Durable}, aliases: objectAliases, required: []driver.Kind{driver.Insert, driver.Members}, build: newSet},
 	{name: "counter", levels: []string{Linearizable, Durable}, aliases: objectAliases, required: []driver.Kind{driver.Add, driver.Count}, build: newCounter},
 	{
 		name: "list-append", levels: isolationLevels(), aliases: map[string]string{Linearizable: string(consistency.StrictSerializable)},
@@ -62,6 +68,7 @@ var definitions = []definition{
 		name: "lock", levels: []string{Linearizable, Fenced}, aliases: map[string]string{"exclusive": Linearizable},
 		required: []driver.Kind{driver.Acquire, driver.Release}, build: newLock,
 	},
+	{name: Etcd, levels: []string{Linearizable}, required: []driver.Kind{rpc.Etcd}, build: newEtcd},
 }
 
 // isolationLevels returns the names of the isolation levels, from the strongest to the weakest.
@@ -84,6 +91,9 @@ func Names() []string {
 // New returns a built-in workload. A mistake in the options is a *driver.SettingError, whose path
 // is {"expect"} or {"workload", field}.
 func New(o Options) (Workload, error) {
+	if o.Custom != nil {
+		return newCustom(o)
+	}
 	i := slices.Index(Names(), o.Name)
 	if o.Name == "" {
 		return nil, driver.Within(driver.Settingf("name", "the workload is missing: choose %s", suggest.OneOf(Names())), "workload")
@@ -156,16 +166,22 @@ func (o *Options) validate() error {
 		return driver.Settingf("keys", "keys is %d, but must be between 1 and %d", o.Keys, maxKeys)
 	case o.Settle < 0:
 		return driver.Settingf("settle", "settle must not be negative")
-	case o.Settle != 0 && o.Expect != Durable:
-		return driver.Settingf("settle", "settle applies only to the workloads set and counter with `expect: durable`")
 	case o.Hold < 0 || o.Hold > time.Hour:
 		return driver.Settingf("hold", "hold is %v, but must be between 0 and 1h", o.Hold)
 	case o.Hold != 0 && o.Name != "lock":
 		return driver.Settingf("hold", "hold applies only to the workload lock")
-	case o.WritesPerKey < 0 || o.MaxSteps < 0:
-		return fmt.Errorf("the writes per key (%d) and the steps per transaction (%d) must not be negative", o.WritesPerKey, o.MaxSteps)
+	case o.WritesPerKey < 0:
+		return driver.Settingf("writes-per-key", "writes-per-key must not be negative")
+	case o.MaxSteps < 0 || o.MaxSteps > maxKeys:
+		return driver.Settingf("max-steps", "max-steps is %d, but must be between 1 and %d", o.MaxSteps, maxKeys)
 	case !(o.Reads >= 0 && o.Reads < 1):
-		return fmt.Errorf("the share of reads is %v, but must be at least 0 and less than 1", o.Reads)
+		return driver.Settingf("reads", "the share of reads is %v, but must be at least 0 and less than 1", o.Reads)
+	case o.MaxSteps != 0 && o.Name != "list-append":
+		return driver.Settingf("max-steps", "max-steps applies only to the workload list-append")
+	case o.Reads != 0 && (o.Name == "list-append" || o.Name == "lock"):
+		return driver.Settingf("reads", "the workload %s has no share of reads", o.Name)
+	case o.Name == Etcd && (o.Keys != 0 || o.WritesPerKey != 0):
+		return errors.New("the workload etcd has a fixed set of keys")
 	}
 	return nil
 }
@@ -180,7 +196,20 @@ func (b *base) Name() string { return b.options.Name }
 
 func (b *base) Kinds() []driver.Kind { return slices.Clone(b.options.Operations) }
 
-func (b *base) durable() bool { return b.options.Expect == Durable }
+func (b *base) durable() bool { return b.options.durable() }
+
+// durable reports whether reads may be stale until the final reads.
+func (o *Options) durable() bool { return o.Expect == Durable || o.Expect == Sessions }
+
+// vary returns the usual value of a property of the workload's shape for half of the seeds, and
+// else one of the others.
+func vary[T any](o *Options, property string, usual T, others ...T) T {
+	random := rand.New(rand.NewPCG(o.Seed, uint64(crc32.ChecksumIEEE([]byte(property)))))
+	if o.Seed == 0 || random.IntN(2) == 0 {
+		return usual
+	}
+	return others[random.IntN(len(others))]
+}
 
 // probeKey is the key of probes, which no workload writes.
 const probeKey = "probe"

@@ -142,7 +142,7 @@ func objectOperations(entries []Entry) []objects.Operation {
 	var ops []objects.Operation
 	for i := range entries {
 		e := &entries[i]
-		if e.Outcome == history.Failed || e.Outcome == history.Unknown && !isWrite(&e.Op) {
+		if e.Outcome == history.Failed || e.Outcome == history.Unknown && !IsWrite(&e.Op) {
 			continue
 		}
 		op := objects.Operation{

@@ -28,7 +28,7 @@ type register struct {
 }
 
 func newRegister(o Options) Workload {
-	return &register{base: base{o, newKeyring(&o, "r", 3, 100)}, roles: newRoles(&o, 0.2), cas: slices.Contains(o.Operations, driver.CAS)}
+	return &register{base: base{o, newKeyring(&o, "r", vary(&o, "keys", 3, 1, 6), 100)}, roles: newRoles(&o, 0.2), cas: slices.Contains(o.Operations, driver.CAS)}
 }
 
 func (w *register) Probe() driver.Op { return driver.Op{Kind: driver.Read, Key: probeKey} }
@@ -149,5 +149,8 @@ func registerFinding(r *Review, f *linear.Finding) Finding {
 	culprit := r.entries([]history.OpID{f.Operation})[0]
 	out.Message = fmt.Sprintf("the %s of %s through node %d at %s (operation %d) %s", culprit.Op.Kind, f.Key, culprit.Node,
 		r.run.seconds(culprit.CallTime), culprit.ID, cmp.Or(registerReasons[f.Aspect], "fits no order of the operations on that register"))
+	if registerReasons[f.Aspect] == "" {
+		explainRegister(&out, r.run, &culprit)
+	}
 	return out
 }

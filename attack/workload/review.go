@@ -41,6 +41,10 @@ type Finding struct {
 
 	// timed is set if Details already name the faults.
 	timed bool
+	// lacking are further nodes that lack the data.
+	lacking []int
+	// stale is set if nothing was lost, so that the files that crashes have torn are no lead.
+	stale bool
 	// intact is the last time at which the data is known to have been right, or 0 for the return of
 	// the earliest of Entries.
 	intact  int64
@@ -93,7 +97,7 @@ func (r *Review) Add(f Finding) {
 	f.Details = slices.Clone(f.Details)
 	for i := range f.Entries {
 		switch e := &f.Entries[i]; {
-		case e.Outcome == history.Failed && isWrite(&e.Op):
+		case e.Outcome == history.Failed && IsWrite(&e.Op):
 			f.Details = append(f.Details, fmt.Sprintf("Operation %d counts as failed%s", e.ID, doubt(e.Rule)))
 		case e.Outcome == history.OK && e.Op.Kind == driver.CAS && !e.Result.Applied:
 			f.Details = append(f.Details, fmt.Sprintf("Operation %d counts as failed%s", e.ID, doubt(notApplied)))
@@ -102,7 +106,7 @@ func (r *Review) Add(f Finding) {
 	if text := r.run.faultContext(f.Entries); text != "" && !f.timed {
 		f.Details = append(f.Details, text)
 	}
-	if len(r.findings) == 0 {
+	if len(r.findings) == 0 && !f.stale {
 		f.Details = append(f.Details, r.run.crashContext(&f)...)
 	}
 	r.findings = append(r.findings, f)
@@ -139,7 +143,7 @@ func (r *Review) requireWritesAndFinalReads(ignored ...int) {
 		case e.Healed:
 		case e.AcknowledgedWrite():
 			writes++
-		case isWrite(&e.Op) && e.Error != "":
+		case IsWrite(&e.Op) && e.Error != "":
 			lastError = "; the last error of a write was: " + printable(e.Error)
 		}
 	}

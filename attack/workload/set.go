@@ -22,11 +22,14 @@ func newSet(o Options) Workload {
 	// Each read returns a whole set, so sets that are read all the time are kept small. At the level
 	// durable there are only final reads.
 	limit, reads := 100, 0.1
-	if o.Expect == Durable {
+	switch o.Expect {
+	case Durable:
 		limit, reads = 5000, 0
+	case Sessions:
+		limit, reads = 200, 0.4
 	}
 	return &set{
-		object:   object{base: base{o, newKeyring(&o, "s", 1, limit)}, model: objects.Set, read: driver.Members, roles: newRoles(&o, reads)},
+		object:   object{base: base{o, newKeyring(&o, "s", vary(&o, "keys", 1, 2, 4), limit)}, model: objects.Set, read: driver.Members, roles: newRoles(&o, reads)},
 		expected: map[string]map[string]bool{},
 	}
 }
@@ -76,10 +79,15 @@ func (w *set) Final(ctx context.Context, s Session) error {
 }
 
 func (w *set) Check(ctx context.Context, run *Run) *Checked {
-	r := w.check(ctx, run, w.explain, func(*Finding, string) {})
+	finals := finalReads(run.Entries)
+	r := w.check(ctx, run, w.explain, func(f *Finding, key string) { explainStaleSet(f, finals[key]) })
 	promise := "for linearizability: each read must return the values that were inserted before it, and no others."
 	if w.durable() {
 		promise = "for durability: the final reads of every client must contain all acknowledged inserts, and nothing that was not inserted."
+	}
+	if w.options.Expect == Sessions {
+		checkSessions(r)
+		promise += " Each client must also read its own inserts, and all that it has read before."
 	}
 	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural.Of(len(run.Entries), "operation"), plural.Of(countKeys(run), "set"), promise))
 }

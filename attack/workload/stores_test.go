@@ -70,7 +70,7 @@ func isolated(accepts bool) server {
 		if old == nil {
 			old = m.clone()
 		}
-		if isWrite(&op) && !accepts {
+		if IsWrite(&op) && !accepts {
 			s.wait(2 * time.Second)
 			return driver.Result{}, errTimeout
 		}
@@ -82,7 +82,7 @@ func isolated(accepts bool) server {
 func lagging(until time.Duration) server {
 	m := newStore()
 	return func(s *session, op driver.Op) (driver.Result, error) {
-		if !isWrite(&op) && s.Node() == 2 && s.now() < until {
+		if !IsWrite(&op) && s.Node() == 2 && s.now() < until {
 			return newStore().serve(s, op)
 		}
 		return m.serve(s, op)
@@ -96,7 +96,7 @@ func misreporting() server {
 	m := newStore()
 	return func(s *session, op driver.Op) (driver.Result, error) {
 		r, err := m.serve(s, op)
-		if isWrite(&op) && s.inFault() {
+		if IsWrite(&op) && s.inFault() {
 			return driver.Result{}, driver.Failed(errors.New("unavailable"), wrongRule)
 		}
 		return r, err

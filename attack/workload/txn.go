@@ -23,7 +23,8 @@ type transactions struct {
 }
 
 func newTransactions(o Options) Workload {
-	w := &transactions{base: base{o, newKeyring(&o, "l", 4, 32)}, write: driver.StepAppend, maxSteps: cmp.Or(o.MaxSteps, 4)}
+	w := &transactions{base: base{o, newKeyring(&o, "l", vary(&o, "keys", 4, 3, 6), 32)}, write: driver.StepAppend}
+	w.maxSteps = cmp.Or(o.MaxSteps, vary(&o, "steps", 4, 3, 6))
 	if o.Registers {
 		w.write = driver.StepWrite
 	}

@@ -64,7 +64,8 @@ type Session interface {
 // Entry is one recorded operation.
 type Entry struct {
 	// ID counts the entries from 1, in the order of their calls.
-	ID           int
+	ID int
+	// Node is the node that has answered, as far as the driver knows, and else the client's own.
 	Client, Node int
 	Op           driver.Op
 	Outcome      history.Outcome
@@ -96,9 +97,11 @@ type Run struct {
 	// to run after a fault had damaged its data.
 	Excused int
 	Seed    uint64
-	// Crashes, if it is not nil, describes the crashes that are most likely to have done harm
-	// between two times.
-	Crashes func(from, to time.Time) []string
+	// Crashes, if it is not nil, describes the crashes of some nodes that are most likely to have
+	// done harm between two times.
+	Crashes func(nodes []int, from, to time.Time) []string
+	// Output, if it is not nil, returns the last lines that a node has printed between two times.
+	Output func(node int, from, to time.Time) string
 }
 
 // Checked is the result of a check.
@@ -130,18 +133,31 @@ type Page struct {
 
 // Options are the settings of the built-in workloads.
 type Options struct {
-	// Name is register, set, counter, list-append or lock.
+	// Name is register, set, counter, list-append, lock or etcd. With Custom, it is any name.
 	Name string `yaml:"name"`
 	// Expect is the consistency level to check. The default is the strongest.
 	Expect string `yaml:"-"`
 	// Operations restricts a workload to some of its kinds, such as a register without cas.
 	Operations []driver.Kind `yaml:"operations"`
-	// Keys is the number of keys that are in use at a time, or 0 for the workload's default.
+	// Keys is the number of keys that are in use at a time, or 0 to let the seed choose.
 	Keys int `yaml:"keys"`
-	// Settle is how long final reads may remain incomplete at the level durable.
+	// Settle is how long final reads may remain incomplete at the level durable, and how long
+	// replicas may differ at the end.
 	Settle time.Duration `yaml:"settle"`
 	// Hold is the mean time for which a client of the workload lock stays in its critical section.
 	Hold time.Duration `yaml:"hold"`
+	// WritesPerKey is the number of writes after which a key is replaced. By default it varies.
+	WritesPerKey int `yaml:"writes-per-key"`
+	// Reads is the share of reads among the steps of register, set and counter, or 0 to let the seed
+	// choose.
+	Reads float64 `yaml:"reads"`
+	// MaxSteps is the largest number of steps in a transaction, or 0 to let the seed choose.
+	MaxSteps int `yaml:"max-steps"`
+
+	// Custom, if it is not nil, is a workload of the test's own.
+	Custom *Custom `yaml:"-"`
+	// Seed varies the options that are 0, unless it is 0 itself. A test sets it to its own seed.
+	Seed uint64 `yaml:"-"`
 
 	// The remaining options adapt a workload to another protocol. A file cannot set them.
 
@@ -150,15 +166,8 @@ type Options struct {
 	KeyName func(n int) string `yaml:"-"`
 	// SingleKey makes a workload use one key for the whole run.
 	SingleKey bool `yaml:"-"`
-	// WritesPerKey is the number of writes after which a key is replaced, or 0 for the default.
-	WritesPerKey int `yaml:"-"`
-	// Reads is the share of reads among the steps of register, set and counter, or 0 for the
-	// default.
-	Reads float64 `yaml:"-"`
 	// Negative makes counter add amounts from -5 to 5, instead of 1.
 	Negative bool `yaml:"-"`
 	// Registers makes list-append write and read registers (driver.StepWrite) instead of lists.
 	Registers bool `yaml:"-"`
-	// MaxSteps is the largest number of steps in a transaction, or 0 for the default of 4.
-	MaxSteps int `yaml:"-"`
 }

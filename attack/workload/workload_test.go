@@ -96,7 +96,7 @@ func TestStaleReadsOfANodeWhoseWritesHang(t *testing.T) {
 func TestSlowWritesThatAreLostAreNotHiddenByOverwrites(t *testing.T) {
 	m := newStore()
 	attack(t, Options{Name: "register", Operations: []driver.Kind{driver.Read, driver.Write}}, func(s *session, op driver.Op) (driver.Result, error) {
-		if isWrite(&op) && s.inFault() && s.Node() == 1 {
+		if IsWrite(&op) && s.inFault() && s.Node() == 1 {
 			s.wait(2 * slowWrite)
 			return driver.Result{}, nil
 		}
@@ -154,7 +154,7 @@ func TestAWriteThatWasReadAndLostIsNotCalledAcknowledged(t *testing.T) {
 			return r, err
 		}
 		r, err := shown.serve(s, op)
-		if isWrite(&op) {
+		if IsWrite(&op) {
 			return r, errTimeout
 		}
 		return r, err
@@ -263,7 +263,7 @@ func TestInconclusiveRuns(t *testing.T) {
 		}
 	}
 	each(t, stores, func(t *testing.T, o Options) {
-		attack(t, o, refuse(func(_ *session, op *driver.Op) bool { return isWrite(op) })).is(t, verdict.Vacuous, "nothing to lose", "read-only")
+		attack(t, o, refuse(func(_ *session, op *driver.Op) bool { return IsWrite(op) })).is(t, verdict.Vacuous, "nothing to lose", "read-only")
 		out := attack(t, o, refuse(func(s *session, _ *driver.Op) bool { return s.final && s.Node() == 3 }))
 		out.is(t, verdict.Vacuous, "clients with final reads is 4")
 		require.ErrorContains(t, out.finalErr, "read-only")

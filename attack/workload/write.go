@@ -83,7 +83,7 @@ func (r *Review) reportData(page *Page, summary string) *report.RunData {
 		}
 	}
 	for _, f := range r.findings {
-		out := report.RunFinding{Marked: f.Marked, Details: f.Details, Anomaly: f.anomaly}
+		out := report.RunFinding{Marked: f.Marked, Details: f.Details, Anomaly: f.anomaly, Logs: r.run.logs(&f)}
 		for i := range f.Entries {
 			out.Operations = append(out.Operations, f.Entries[i].ID)
 		}

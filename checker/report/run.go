@@ -1,6 +1,7 @@
 package report
 
 import (
+	"strings"
 	"cmp"
 	"fmt"
 	"io"
@@ -20,6 +21,8 @@ const (
 	maxRunFindings = 20
 	// maxMarked is the number of operations that one finding marks in the timeline.
 	maxMarked = 2_000
+	// A finding shows up to maxLogs logs, with up to maxLogLines lines each.
+	maxLogs, maxLogLines = 6, 20
 )
 
 // RunData is the content of a report on a run against any system. The caller describes the
@@ -68,12 +71,17 @@ type RunFinding struct {
 	Details []string
 	// Anomaly is drawn if it is not nil.
 	Anomaly *txn.Finding
+	Logs    []RunLog
 }
+
+// RunLog is an excerpt of a node's log.
+type RunLog struct{ Title, Lines string }
 
 // runFinding is a finding as the template shows it.
 type runFinding struct {
 	objectFinding
 	Details []string
+	Logs    []RunLog
 }
 
 // WriteRun writes the report on a run. It returns the writer's errors.
@@ -156,6 +164,14 @@ func (r *runHistory) describe(f *RunFinding, why string) *runFinding {
 	for _, text := range f.Details[:min(len(f.Details), maxFindingRows)] {
 		out.Details = append(out.Details, plain(text, maxFindingText))
 	}
+	for _, log := range f.Logs[:min(len(f.Logs), maxLogs)] {
+		lines := strings.Split(log.Lines, "\n")
+		lines = lines[max(0, len(lines)-maxLogLines):]
+		for i, line := range lines {
+			lines[i] = plain(line, maxFindingText)
+		}
+		out.Logs = append(out.Logs, RunLog{plain(log.Title, maxFindingText), strings.Join(lines, "\n")})
+	}
 	return out
 }
 
@@ -171,7 +187,7 @@ func (r *runHistory) timeline(marked [][]int) (*payload, *texts) {
 	kept := sample(len(ops), maxOperations, len(required), acknowledged, func(i int) bool { return required[i] })
 	p := &payload{
 		Objects: true, Run: true, Unit: "us", Outcomes: outcomes, Omitted: len(ops) - len(kept), Nodes: r.Nodes, Roles: roles,
-		Groups: []groupInfo{}, Findings: []named{}, Alarms: []alarm{},
+		Groups: []groupInfo{{Name: "leader"}}, Findings: []named{}, Alarms: []alarm{},
 	}
 	for _, places := range marked {
 		columns := make([]int, len(places))
@@ -187,7 +203,7 @@ func (r *runHistory) timeline(marked [][]int) (*payload, *texts) {
 		p.Faults[i].meanwhile = p.ends.in(p.Faults[i].From, p.Faults[i].To)
 	}
 	return fit(func(t *texts) *payload {
-		p.Course = readCourse(log, nil, r.clock, t, p.End)
+		p.Course = readCourse(log, []Group{{}}, r.clock, t, p.End)
 		p.Ops.Key, p.Ops.Value = p.Ops.Key[:0], p.Ops.Value[:0]
 		for _, i := range kept {
 			p.Ops.Key = append(p.Ops.Key, t.quoted(ops[i].Object))

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and

@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 const (

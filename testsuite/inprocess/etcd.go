@@ -20,8 +20,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
 )
 
 // OracleEtcd requires that the clients of etcd's API see what package etcdmodel predicts.
@@ -267,13 +268,13 @@ func (e *etcdClients) checkWatches(ctx context.Context) error {
 		if err := w.await(ctx, e.worlds[0].Revision()); err != nil {
 			return err
 		}
-		var mismatch error
+		var mismatch *etcdcheck.Finding
 		known.models = slices.DeleteFunc(known.models, func(m *etcdmodel.Model) bool {
-			mismatch = w.compare(m)
+			mismatch = etcdcheck.CheckWatch(m, w.received())
 			return mismatch != nil
 		})
 		if len(known.models) == 0 {
-			e.run.Report(verdict.Violationf(OracleEtcd, "watch", "%v", mismatch))
+			e.run.Report(verdict.Violationf(OracleEtcd, mismatch.Aspect, "%s", mismatch.Message))
 			return nil
 		}
 		e.run.Count("etcd watches checked", 1)

@@ -19,8 +19,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
+	"github.com/holdfastdb/holdfast/checker/history"
 )
 
 const (
@@ -50,9 +52,8 @@ type etcdCrowd struct {
 	stop    context.CancelFunc
 
 	mu sync.Mutex
-	// writes has each write under the value of its first put.
-	writes map[string]*crowdCall
-	ranges []*crowdCall
+	// calls has the writes, and the ranges that have succeeded.
+	calls []etcdcheck.Call
 	leases []*crowdLease
 	// seen has each revision that was the highest in any response so far.
 	seen []seenRevision
@@ -63,15 +64,6 @@ type etcdCrowd struct {
 type seenRevision struct {
 	revision int64
 	at       time.Time
-}
-
-// crowdCall is a write or a range. response is nil unless it has succeeded.
-type crowdCall struct {
-	request  etcddialog.Request
-	response etcdResponse
-	err      error
-	// executed is set once the model has executed a write.
-	executed bool
 }
 
 type etcdResponse interface {
@@ -95,7 +87,7 @@ func newEtcdCrowd(r *Run) *Activity {
 	r.Cluster.serveKeyspace(crowdedKeyspace)
 	c := &etcdCrowd{
 		run: r, endpoints: r.dialKeyspace(crowdedKeyspace), recorder: &etcdWatch{req: allEtcdChanges(2)},
-		done: make(chan struct{}), writes: map[string]*crowdCall{},
+		done: make(chan struct{}),
 	}
 	c.snapshots = snapshotJob{crowd: c, random: r.Stream("etcd crowd/snapshots")}
 	c.stopped, c.stop = context.WithCancel(context.Background())
@@ -238,14 +230,6 @@ func (c *crowdClient) call(ctx context.Context, m etcdtest.Method, req proto.Mes
 	return err
 }
 
-func (c *crowdClient) send(ctx context.Context, req etcddialog.Request) *crowdCall {
-	m, message, resp := req.Call()
-	if err := c.call(ctx, m, message, resp.(etcdResponse)); err != nil {
-		return &crowdCall{request: req, err: err}
-	}
-	return &crowdCall{request: req, response: resp.(etcdResponse)}
-}
-
 func (c *crowdClient) write(ctx context.Context) error {
 	return c.put(ctx, fmt.Sprint("written/", c.draw.Rand.IntN(4)), 0, c.draw.Command().Op)
 }
@@ -259,30 +243,39 @@ func (c *crowdClient) put(ctx context.Context, key string, lease int64, other *e
 	if other != nil {
 		op = &etcdpb.RequestOp{RequestTxn: &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{op, other}}}
 	}
-	call := c.send(ctx, etcddialog.Request{Command: &etcdpb.Command{Op: op}})
-	c.locked(func() { c.writes[value] = call })
-	return call.err
+	var err error
+	response := &etcdpb.ResponseOp{}
+	if other == nil {
+		response.ResponsePut = &etcdpb.PutResponse{}
+		err = c.call(ctx, etcdtest.Put, op.RequestPut, response.ResponsePut)
+	} else {
+		response.ResponseTxn = &etcdpb.TxnResponse{}
+		err = c.call(ctx, etcdtest.Txn, op.RequestTxn, response.ResponseTxn)
+	}
+	c.locked(func() { c.calls = append(c.calls, etcdcheck.Call{Op: op, Outcome: etcdOutcome(err), Response: response}) })
+	return err
 }
 
 // read reads a range at the current revision, which no compaction may prevent.
 func (c *crowdClient) read(ctx context.Context) error {
 	req := cmp.Or(plan.Pick(c.draw.Rand, c.draw.Query().Page, nil), allEtcdKeys())
 	req.Revision = 0
-	call := c.send(ctx, etcddialog.Request{Query: &etcdpb.Query{Page: req}})
-	if status.Code(call.err) == codes.OutOfRange {
-		c.violate("range", "the range {%v} names no revision, but failed with: %v", req, call.err)
+	resp := &etcdpb.RangeResponse{}
+	err := c.call(ctx, etcdtest.Range, req, resp)
+	if status.Code(err) == codes.OutOfRange {
+		c.violate("range", "the range {%v} names no revision, but failed with: %v", req, err)
 	}
-	if call.err == nil {
-		c.noteRange(call)
+	if err == nil {
+		c.noteRange(req, resp)
 	}
-	return call.err
+	return err
 }
 
-func (c *crowdClient) noteRange(call *crowdCall) {
-	resp, page := call.response.(*etcdpb.RangeResponse), int64(c.run.Variant.Tuning.Etcd.Page)
+func (c *crowdClient) noteRange(req *etcdpb.RangeRequest, resp *etcdpb.RangeResponse) {
+	page := int64(c.run.Variant.Tuning.Etcd.Page)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ranges = append(c.ranges, call)
+	c.calls = append(c.calls, etcdcheck.Call{Op: &etcdpb.RequestOp{RequestRange: req}, Outcome: history.OK, Response: &etcdpb.ResponseOp{ResponseRange: resp}})
 	if page > 0 && resp.Count > page && c.seen[len(c.seen)-1].revision > resp.Header.GetRevision() {
 		c.run.Count("etcd ranges of several pages that a write overtook", 1)
 	}
@@ -316,7 +309,7 @@ func (c *crowdClient) readStream(ctx context.Context) error {
 		return err
 	}
 	c.received(etcdtest.RangeStream, sent, whole.Header)
-	c.noteRange(&crowdCall{request: etcddialog.Request{Query: &etcdpb.Query{Page: req}}, response: whole})
+	c.noteRange(req, whole)
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 )
 

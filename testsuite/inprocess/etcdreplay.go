@@ -2,21 +2,17 @@ package inprocess
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
 )
 
 // This file checks what an etcdCrowd has recorded.
@@ -50,104 +46,37 @@ func (c *etcdCrowd) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if m := c.replay(); m != nil {
+	if m := c.check(); m != nil {
 		c.snapshots.compare(m)
-		c.compare(m)
+		m.Apply(&etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: c.compacted}})
 		c.run.histories = append(c.run.histories, keyspaceHistory{crowdedKeyspace, []*etcdmodel.Model{m}, c.seenBefore})
 	}
 	return c.snapshots.moveBack(ctx)
 }
 
-// replay executes the writes in the order in which the recorder has seen them. It returns nil after
-// a violation.
-func (c *etcdCrowd) replay() *etcdmodel.Model {
-	m := etcdmodel.New(0)
-	for _, l := range c.leases {
-		m.Apply(&etcdpb.Command{Grant: &etcdpb.LeaseGrantRequest{ID: l.id, TTL: l.ttl}})
+// check returns a model that has executed all writes, or nil after a violation.
+func (c *etcdCrowd) check() *etcdmodel.Model {
+	h := &etcdcheck.History{Start: etcdmodel.New(0), Calls: c.calls, Compacted: c.compacted, NestedHeaders: true}
+	for _, w := range append([]*etcdWatch{c.recorder}, c.watches...) {
+		h.Watches = append(h.Watches, w.received())
 	}
-	c.recorder.mu.Lock()
-	defer c.recorder.mu.Unlock()
-	for _, span := range c.recorder.spans {
-		for _, e := range span.events {
-			if e.Kv.ModRevision <= m.Revision() {
-				continue
-			}
-			if err := c.explain(m, e, span.arrived); err != nil {
-				c.violate("history", "after revision %d, a watch received {%v}: %v", m.Revision(), e, err)
-				return nil
-			}
-		}
-	}
-	return m
-}
-
-// explain executes what has caused the first event of a revision. Every write begins with a put, so
-// a deletion is the end of a lease.
-func (c *etcdCrowd) explain(m *etcdmodel.Model, e *etcdpb.Event, arrived time.Time) error {
-	if e.Kv.ModRevision != m.Revision()+1 {
-		return errors.New("it has skipped a revision")
-	}
-	if e.Type == etcdpb.Event_DELETE {
-		at := slices.IndexFunc(c.leases, func(l *crowdLease) bool { return string(e.Kv.Key) == fmt.Sprint(shortLivedKeys, l.id) })
-		if at < 0 {
-			return errors.New("the key has no lease that can expire")
-		}
-		c.leases[at].sawLoss(arrived)
-		m.Apply(&etcdpb.Command{Revoke: &etcdpb.LeaseRequest{ID: c.leases[at].id}})
-		c.run.Count("etcd leases expired", 1)
-		return nil
-	}
-	w := c.writes[string(e.Kv.Value)]
-	switch {
-	case w == nil:
-		return errors.New("no client has written that")
-	case w.executed:
-		return errors.New("the write was applied twice")
-	case etcdOutcome(w.err) == history.Failed:
-		return fmt.Errorf("the write had failed with: %w", w.err)
-	}
-	w.executed = true
-	want := w.request.Response(w.request.Execute(m))
-	if w.err != nil {
-		c.run.Count("etcd writes that were applied without a response", 1)
-	} else if !proto.Equal(want, etcddialog.WithoutVariables(w.response)) {
-		return fmt.Errorf("{%v} returned {%v}, and the model {%v}", w.request.Command, w.response, want)
-	}
-	return nil
-}
-
-// compare checks the calls, the leases and the watches against the result of replay.
-func (c *etcdCrowd) compare(m *etcdmodel.Model) {
-	for _, w := range c.writes {
-		if w.err == nil && !w.executed {
-			c.violate("lost", "{%v} returned {%v}, but is not in the history", w.request.Command, w.response)
-		}
-	}
-	for _, r := range c.ranges {
-		req := r.request.Query
-		req.Page.Revision = r.response.GetHeader().GetRevision()
-		reply := m.Query(req)
-		reply.Revision = req.Page.Revision
-		if want := r.request.Response(reply); !proto.Equal(want, etcddialog.WithoutVariables(r.response)) {
-			c.violate("range", "{%v} returned {%v}, and the model {%v}", req.Page, r.response, want)
-		}
-	}
-	c.run.Count("concurrent etcd ranges checked", int64(len(c.ranges)))
 	for _, l := range c.leases {
 		least := clients.MinLifetime(c.run.Plan, time.Duration(l.ttl)*time.Second)
-		if lived := l.lost.Sub(l.renewed); !l.lost.IsZero() && lived < least {
-			c.violate("lease", "lease %d with a TTL of %d s had ended %v after a successful renewal was sent", l.id, l.ttl, lived)
-		}
+		h.Leases = append(h.Leases, etcdcheck.Lease{ID: l.id, TTL: l.ttl, Renewed: l.renewed, MinLifetime: least, Lost: l.lost})
 	}
-	m.Apply(&etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: c.compacted}})
-	for _, w := range append(c.watches, c.recorder) {
-		if err := w.compare(m); err != nil {
-			c.violate("watch", "%v", err)
-		}
-		w.mu.Lock()
-		if w.compacted > c.compacted {
-			c.violate("watch", "a watch was canceled as compacted at revision %d, but nobody has compacted beyond %d", w.compacted, c.compacted)
-		}
-		w.mu.Unlock()
+	result := etcdcheck.Check(h)
+	for _, f := range result.Findings {
+		c.violate(f.Aspect, "%s", f.Message)
 	}
+	if len(result.Findings) > 0 {
+		return nil
+	}
+	if result.Unchecked > 0 { // The recorder has caught up with all calls.
+		c.violate("history/lost", "%d responses have a revision beyond %d, at which the history ends", result.Unchecked, result.Model.Revision())
+		return nil
+	}
+	c.run.Count("etcd leases expired", int64(result.Expiries))
+	c.run.Count("etcd writes that were applied without a response", int64(result.WritesWithoutResponse))
+	c.run.Count("concurrent etcd ranges checked", int64(result.Ranges))
+	return result.Model
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -22,20 +22,13 @@ type etcdWatch struct {
 	mu sync.Mutex
 	// req starts at the first revision that the watch has not received.
 	req   *etcdpb.WatchCreateRequest
-	spans []etcdSpan
+	spans []etcdcheck.Span
 	// compacted is the highest revision to which a cancellation has made it skip.
 	compacted int64
 	// active is set while the current stream has the watch. fragments are the events of an
 	// unfinished response on that stream.
 	active    bool
 	fragments []*etcdpb.Event
-}
-
-// etcdSpan has the events of a response, which claims that they are all from first to last.
-type etcdSpan struct {
-	first, last int64
-	events      []*etcdpb.Event
-	arrived     time.Time
 }
 
 // follow runs watches on one stream until ctx ends, and often moves the stream to the next node.
@@ -92,7 +85,7 @@ func (w *etcdWatch) add(resp *etcdpb.WatchResponse) {
 		w.active = true
 	case resp.Fragment:
 	case len(w.fragments) > 0, w.active && last >= w.req.StartRevision:
-		w.spans = append(w.spans, etcdSpan{w.req.StartRevision, last, w.fragments, time.Now()})
+		w.spans = append(w.spans, etcdcheck.Span{First: w.req.StartRevision, Last: last, Events: w.fragments, Arrived: time.Now()})
 		w.req.StartRevision = last + 1
 		w.fragments = nil
 	}
@@ -115,15 +108,9 @@ func (w *etcdWatch) await(ctx context.Context, revision int64) error {
 	return nil
 }
 
-// compare returns an error unless the watch has received the events of a model, up to its revision.
-func (w *etcdWatch) compare(m *etcdmodel.Model) error {
+// received returns what the watch has received so far.
+func (w *etcdWatch) received() etcdcheck.Watch {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, s := range w.spans {
-		got := slices.DeleteFunc(slices.Clone(s.events), func(e *etcdpb.Event) bool { return e.Kv.ModRevision > m.Revision() })
-		if want := m.Events(w.req, s.first, s.last); !m.SameEvents(got, want) {
-			return fmt.Errorf("the watch {%v} received %v for the revisions %d to %d, and the model has %v", w.req, got, s.first, s.last, want)
-		}
-	}
-	return nil
+	return etcdcheck.Watch{Request: proto.CloneOf(w.req), Spans: slices.Clone(w.spans), Compacted: w.compacted}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog/clidialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // This file checks what a calm cluster tells its operators: the responses of Status and Placement

@@ -238,7 +238,7 @@ readColours();
 addPanel(axisPanel, true);
 addPanel(faultPanel, faultRows.length > 0);
 addPanel(nodePanel, course.states.length > 0);
-addPanel(ownerPanel, sharded);
+addPanel(ownerPanel, sharded || (D.run && course.roles.length > 0));
 addPanel(clientPanel, ops.n > 0);
 // Operations on objects have an order, but no times, unless they come from a run.
 addPanel(latencyPanel, ops.n > 0 && (!D.objects || D.run));

@@ -153,7 +153,7 @@ const nodePanel = {
     for (let n = 1; n <= D.nodes; n++) {
       const y = (n - 1) * NODE + 2;
       laneName(c, "node " + n, y + 14);
-      if (sharded) drawLoad(c, w, n, y); else drawRoles(c, w, n, y);
+      if (sharded) drawLoad(c, w, n, y); else if (!D.run) drawRoles(c, w, n, y);
       for (const [, state, from, to] of statesOf[n]) {
         if (state === 0 && D.run) box(c, w, from, to, y, NODE - 4, colours.follower);
         if (state === 0) continue;
@@ -192,7 +192,7 @@ const nodePanel = {
     for (const r of rolesOf[n]) {
       if (t < r[4] || t >= r[5]) continue;
       if (sharded && D.roles[r[2]] === "follower") continue;
-      text += "\n" + (D.groups.length > 1 ? D.groups[r[1]].name + ": " : "") + D.roles[r[2]] + ", term " + r[3];
+      text += "\n" + (D.groups.length > 1 ? D.groups[r[1]].name + ": " : "") + D.roles[r[2]] + (D.run ? "" : ", term " + r[3]);
     }
     return { text };
   },
@@ -204,7 +204,7 @@ const ledBy = D.groups.map(() => []);
 for (const s of course.roles) if (D.roles[s[2]] === "leader") ledBy[s[1]].push(s);
 for (const list of ledBy) list.sort((a, b) => a[3] - b[3]);
 const ownerPanel = {
-  title: "Partitions (color and number: the leader; empty: none)",
+  title: D.run ? "Leader (color and number: the node that was last known to lead)" : "Partitions (color and number: the leader; empty: none)",
   height: () => D.groups.length * LED,
   draw(c, w, h) {
     behind(c, w, h);
@@ -214,7 +214,7 @@ const ownerPanel = {
       for (const [, , , , from, to] of ledBy[i]) box(c, w, from, to, y, LED - 4, colours.lane);
       for (const [node, , , term, from, to] of ledBy[i]) {
         const part = box(c, w, from, to, y, LED - 4, nodeColour(node));
-        label(c, part, y + 12, part && part[1] > 90 ? `${node}  term ${term}` : String(node), ink(nodeColour(node)));
+        label(c, part, y + 12, part && part[1] > 90 && !D.run ? `${node}  term ${term}` : String(node), ink(nodeColour(node)));
       }
     });
     before(c, w, h);
@@ -222,7 +222,7 @@ const ownerPanel = {
   hit(t, y) {
     const g = Math.floor(y / LED);
     if (!ledBy[g]) return null;
-    const now = ledBy[g].filter((s) => t >= s[4] && t < s[5]).map((s) => `node ${s[0]} leads in term ${s[3]}, for ${duration(s[5] - s[4])}`);
+    const now = ledBy[g].filter((s) => t >= s[4] && t < s[5]).map((s) => `node ${s[0]} leads${D.run ? "" : " in term " + s[3]}, for ${duration(s[5] - s[4])}`);
     return { text: `${D.groups[g].name} at ${time(t)}\n` + (now.length ? now.join("\n") : "no leader") };
   },
 };

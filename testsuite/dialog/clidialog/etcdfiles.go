@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // This file writes the files of an etcd that has had a random history. It shares no code with the

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // LastingTTL is a TTL in seconds that no run reaches.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // The texts of the errors of a call that was not executed.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // values has the values for the fields of Store's requests. A few are invalid.

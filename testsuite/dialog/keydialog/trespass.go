@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // This file lets a restricted client send requests of the wire protocol that no real client would.

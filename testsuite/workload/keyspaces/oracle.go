@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/etcd/stream"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/model/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // A hub counts each event of this workload as more than half of eventSize, and less than all of it.

@@ -1,6 +1,9 @@
 package attack
 
 import (
+	"sync"
+	"math/rand/v2"
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -13,12 +16,16 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/attack/search"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 )
+
+const maxRuns, maxJobs = 1_000_000, 64
 
 type options struct {
 	seed    uint64
 	lasting time.Duration
-	runs    int
+	search  search.Options
 	dir     string
 	dryRun  bool
 }
@@ -34,14 +41,17 @@ func Command(streams *style.Streams) *cobra.Command {
 			"The exit code is 0 for a pass, 10 for a violation, 11 if the run is unknown or inconclusive, 64 for a mistake in\n" +
 			"the file, and 1 if the test could not be run. See docs/attack.md.",
 		Example: "  holdfast attack doctor\n  holdfast attack examples/attack/etcd-reads.yaml\n" +
-			"  holdfast attack myserver.yaml --for 2m --runs 10",
+			"  holdfast attack myserver.yaml --for 2m --runs 10\n  holdfast attack myserver.yaml --within 1h --jobs 4 --keep-going",
 		Args: exit.Args(0, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return c.Help()
 			}
 			if _, err := os.Stat(args[0]); err != nil && filepath.Ext(args[0]) == "" {
-				return exit.Usagef("give a YAML file, or a subcommand", "%w", suggest.Unknown("command", args[0], []string{"doctor", "maelstrom"}))
+				return exit.Usagef("give a YAML file, or a subcommand", "%w", suggest.Unknown("command", args[0], []string{"doctor", "maelstrom", "shrink"}))
+			}
+			if o.search.Within != 0 && !c.Flags().Changed("runs") {
+				o.search.Runs = maxRuns
 			}
 			t := newTerminal(streams)
 			t.json = wantsJSON(c)
@@ -49,12 +59,15 @@ func Command(streams *style.Streams) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.Uint64Var(&o.seed, "seed", 0, "seed for the schedule of faults (0 = as in the file, or random)")
+	f.Uint64Var(&o.seed, "seed", 0, "seed for the faults and the shape of the workload (0 = as in the file, or random)")
 	f.DurationVar(&o.lasting, "for", 0, "how long the workload runs (0 = as in the file)")
-	f.IntVar(&o.runs, "runs", 1, "repeat the test with consecutive seeds, until a run does not pass")
+	f.IntVar(&o.search.Runs, "runs", 1, "repeat the test with consecutive seeds, until a run has a violation")
+	f.DurationVar(&o.search.Within, "within", 0, "repeat the test, but begin no run after this time")
+	f.IntVar(&o.search.Jobs, "jobs", 1, "number of runs side by side")
+	f.BoolVar(&o.search.KeepGoing, "keep-going", false, "continue after a violation, and count each kind")
 	f.StringVar(&o.dir, "dir", "runs", "directory for saved runs")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and print the schedule of faults, without starting anything")
-	c.AddCommand(doctorCommand(streams), maelstromCommand(streams))
+	c.AddCommand(doctorCommand(streams), maelstromCommand(streams), shrinkCommand(streams))
 	return c
 }
 
@@ -65,7 +78,7 @@ func wantsJSON(c *cobra.Command) bool {
 }
 
 func (o *options) run(ctx context.Context, t *terminal, file string) error {
-	if err := exit.CheckRange("--runs", o.runs, 1, 1_000_000, ""); err != nil {
+	if err := cmp.Or(exit.CheckRange("--runs", o.search.Runs, 1, maxRuns, ""), checkJobsAndTime(o.search.Jobs, o.search.Within)); err != nil {
 		return err
 	}
 	if o.lasting < 0 {
@@ -89,13 +102,43 @@ func (o *options) run(ctx context.Context, t *terminal, file string) error {
 		}
 		return explain(err)
 	}
-	for run := 1; ; run++ {
-		res, err := attack.Execute(ctx, *test)
-		if err := t.finish(res, err); err != nil || run == o.runs {
-			return err
-		}
-		test.Seed = res.Seed + 1
+	return o.repeat(ctx, t, *test)
+}
+
+func checkJobsAndTime(jobs int, within time.Duration) error {
+	if within < 0 {
+		return exit.Usagef("", "--within must not be negative, got %v", within)
 	}
+	return exit.CheckRange("--jobs", jobs, 1, maxJobs, "")
+}
+
+// repeat makes the runs, and shows the verdict of each.
+func (o *options) repeat(ctx context.Context, t *terminal, test attack.Test) error {
+	test.Seed = cmp.Or(test.Seed, 1+rand.Uint64N(999_999))
+	if o.search.Jobs > 1 { // The lines of the runs would mix. Each run has them in its attack.log.
+		test.Log, test.Progress = nil, nil
+	}
+	var printing sync.Mutex
+	summary, err := search.Seeds(ctx, test, o.search, func(ctx context.Context, test attack.Test) (*attack.Result, error) {
+		res, err := attack.Execute(ctx, test)
+		printing.Lock()
+		defer printing.Unlock()
+		t.live.Erase()
+		if err != nil {
+			return nil, explain(err)
+		}
+		return res, t.show(res)
+	})
+	if o.search.Runs > 1 && summary.Runs > 0 {
+		t.summarize(summary)
+	}
+	// A violation is worth more than the error of a later run.
+	if err != nil && summary.Outcome() == verdict.Violated {
+		t.log("error: " + err.Error())
+	} else if err != nil {
+		return err
+	}
+	return exit.Ended(summary.Outcome())
 }
 
 // explain gives an error its exit code and its next step (ATTACKCMD-1). It returns nil for nil.

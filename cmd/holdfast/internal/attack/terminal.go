@@ -1,6 +1,7 @@
 package attack
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -13,6 +14,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/attack/search"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // terminal shows the progress and the verdicts of runs (ATTACKCMD-2).
@@ -63,15 +66,17 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 	if err != nil {
 		return explain(err)
 	}
+	return cmp.Or(t.show(res), exit.Ended(res.Verdict.Outcome))
+}
+
+// show prints the verdict of a run.
+func (t *terminal) show(res *engine.Result) error {
 	if t.json {
 		s := summary{res.Verdict, res.Summary, append([]string{}, res.Explanations...), map[string]string{}, res.Seed, res.OK, res.Failed, res.Unknown, res.Dir, res.Recovery}
 		for _, fact := range res.Coverage {
 			s.Coverage[fact.Name] = fact.Value
 		}
-		if err := style.PrintJSON(t.streams.Out, s); err != nil {
-			return err
-		}
-		return exit.Ended(res.Verdict.Outcome)
+		return style.PrintJSON(t.streams.Out, s)
 	}
 	headline := t.streams.OutPaint().Judged(res.Verdict.Outcome == verdict.Pass, strings.ToUpper(res.Headline()))
 	t.streams.Data("\n%s  (seed %d, %v; operations: %s)", headline, res.Seed,
@@ -92,7 +97,20 @@ func (t *terminal) finish(res *engine.Result, err error) error {
 		t.streams.Data("%-11s %s", "recovery:", harmless(r.Explanation))
 	}
 	t.streams.Data("\nReport: %s", filepath.Join(res.Dir, engine.ReportFile))
-	return exit.Ended(res.Verdict.Outcome)
+	return nil
+}
+
+// summarize prints the counts of a search. With JSON, standard output has only the runs.
+func (t *terminal) summarize(s *search.Summary) {
+	say := t.streams.Data
+	if t.json {
+		say = t.streams.Talk
+	}
+	say("\n%s: %d passed, %d with a violation, %d unknown, %d inconclusive", plural.Of(s.Runs, "run"),
+		s.Outcomes[verdict.Pass], s.Outcomes[verdict.Violated], s.Outcomes[verdict.Unknown], s.Outcomes[verdict.Vacuous])
+	for _, f := range s.Findings {
+		say("%5d  %s, first in %s", f.Runs, harmless(f.Fingerprint), f.Dir)
+	}
 }
 
 // harmless escapes the control characters in a text, except for line ends and tabs (ATTACKCMD-3).

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/model/fields"
+	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // keys has prefixes of other keys, and the smallest and the largest byte.

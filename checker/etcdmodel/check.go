@@ -7,6 +7,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
+// Valid reports whether an operation is within etcd's default limits, and can succeed in some state.
+func Valid(op *etcdpb.RequestOp) bool {
+	return cmp.Or(checkForm(op, 128), checkDuplicates(op)) == etcdpb.Failure_SUCCESS
+}
+
 // checkForm returns why an operation is invalid in any state. It may have room more operations.
 func checkForm(op *etcdpb.RequestOp, room int) (f etcdpb.Failure) {
 	r, put, del, txn := op.RequestRange, op.RequestPut, op.RequestDeleteRange, op.RequestTxn
