@@ -45,13 +45,13 @@ func (s *system) Coverage(writes int) engine.Coverage {
 	out := newCoverage(s.test, s.Crashes(), usages).describe(writes)
 	if restarts, rejoins := s.Rejoins(); s.test.Nodes > 1 && restarts > 0 {
 		out.Case.Evidence.Add(counterRejoins, int64(rejoins))
-		out.Facts = slices.Insert(out.Facts, 0, report.Fact{Name: "rejoins", Value: s.describeRejoins(restarts, rejoins)})
+		out.Facts = slices.Insert(out.Facts, 0, report.Fact{Name: "rejoins", Value: s.describeRejoins(rejoins)})
 	}
 	return out
 }
 
-func (s *system) describeRejoins(restarts, rejoins int) string {
-	text := fmt.Sprintf("%d, after %s", rejoins, plural.Of(restarts, "restart"))
+func (s *system) describeRejoins(rejoins int) string {
+	text := fmt.Sprint(rejoins)
 	serving := s.Serving()
 	for _, id := range s.Members()[:min(s.test.Nodes, s.test.Clients)] {
 		if !slices.Contains(serving, id) {

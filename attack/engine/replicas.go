@@ -30,10 +30,15 @@ const (
 type digest struct{ shard, text string }
 
 // compareReplicas requires that the replicas of each shard come to agree. Replicas that differ are
-// a violation only if all of them answer, and none changes any more (RUNNER-2).
-func (r *run) compareReplicas(ctx context.Context) {
-	if r.Digest == nil || r.Faults.Nodes == 1 || r.stuck {
+// a violation only if all of them answer, and none changes any more (RUNNER-2). A run that is
+// violated already does not wait long for nodes that are behind.
+func (r *run) compareReplicas(ctx context.Context, violated bool) {
+	if r.Digest == nil || r.Faults.Nodes == 1 || r.stuck || ctx.Err() != nil {
 		return
+	}
+	limit := r.Ready + r.Convergence
+	if violated {
+		limit = slowStart
 	}
 	var previous map[uint64]digest
 	began := time.Now()
@@ -41,6 +46,9 @@ func (r *run) compareReplicas(ctx context.Context) {
 		digests, err := r.collectDigests(ctx)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return
+		}
+		if ctx.Err() != nil {
+			break
 		}
 		differing := disagreement(digests)
 		if rounds++; err != nil || !maps.Equal(digests, previous) {
@@ -55,14 +63,15 @@ func (r *run) compareReplicas(ctx context.Context) {
 			r.found.Violations = append(r.found.Violations, *verdict.Violationf("replicas", "diverged",
 				"the replicas differ, and have not changed for %v:%s", r.Convergence, describeDigests(digests, differing)))
 			return
-		case rounds == 0 && time.Since(began) >= r.Ready+r.Convergence:
+		case rounds == 0 && time.Since(began) >= limit:
 			if err == nil {
 				err = fmt.Errorf("their data keeps changing:%s", describeDigests(digests, differing))
 			}
-			r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("the replicas could not be compared within %v: %v", r.Ready+r.Convergence, err))
+			r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("the replicas could not be compared within %v: %v", limit, err))
 			return
 		}
 	}
+	r.found.Undecided = append(r.found.Undecided, "the run was interrupted before the replicas agreed")
 }
 
 // collectDigests asks all nodes that run, side by side.

@@ -72,9 +72,10 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, errors.Join(err, r.System.Close(false), r.journal.close())
 	}
 	r.inspectNodes()
-	coverage := r.coverage()
 	r.journal.enter("checking")
 	checked := r.check(ctx)
+	r.compareReplicas(ctx, len(checked.Case.Violations)+len(r.found.Violations) > 0)
+	coverage := r.coverage()
 	res := &Result{Verdict: r.judge(checked), Summary: checked.Summary, Explanations: checked.Explanations, Coverage: coverage, Dir: r.Dir, Seed: r.Faults.Seed}
 	for _, v := range r.found.Violations {
 		res.Explanations = append(res.Explanations, v.Message)
@@ -124,7 +125,6 @@ func (r *run) attack(parent context.Context) error {
 	}
 	if ctx.Err() == nil {
 		r.readFinally(ctx)
-		r.compareReplicas(ctx)
 	}
 	switch {
 	case parent.Err() != nil:

@@ -216,7 +216,7 @@ func (in *injector) reportFailovers(r *Report) {
 	r.Case.Evidence.Add(CounterFailovers, int64(changes))
 	switch {
 	case changes > 0 && in.pace.slowest > 0:
-		r.Failovers = fmt.Sprintf("%d; writes paused for up to %.1f s", changes, in.pace.slowest.Seconds())
+		r.Failovers = fmt.Sprintf("%d; the slowest that a fault waited for took %.1f s", changes, in.pace.slowest.Seconds())
 	case changes > 0:
 		r.Failovers = fmt.Sprint(changes)
 	case first.IsZero():

@@ -87,6 +87,13 @@ func (n *Net) openGate(g *gate) (remove func()) {
 	}
 }
 
+// readjust tries again to reopen a gate, since a failure would otherwise be a lasting partition.
+func (n *Net) readjust(g *gate) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.adjust(g)
+}
+
 func (n *Net) noteAccepted(g *gate) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

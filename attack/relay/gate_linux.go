@@ -19,7 +19,7 @@ func setAdmission(l net.Listener, from, to admission) error {
 			err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
 		case refusing:
 			// With SO_REUSEADDR, another program could bind the port while nothing listens there.
-			err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 0), unix.Shutdown(fd, unix.SHUT_RD))
+			err = errors.Join(unix.Shutdown(fd, unix.SHUT_RD), unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 0))
 		}
 		if err != nil {
 			return err

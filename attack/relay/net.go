@@ -81,6 +81,8 @@ func (n *Net) serve(g *gate, dial Dialer) {
 				n.wg.Go(func() { n.accept(c, n.linkOf(g, c), dial) })
 			} else if errors.Is(err, net.ErrClosed) || !sleep.For(n.ctx, acceptPause) {
 				return
+			} else {
+				n.readjust(g)
 			}
 		}
 	})

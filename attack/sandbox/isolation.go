@@ -33,7 +33,7 @@ type Network struct {
 	adopt func(network, address string, c syscall.RawConn) error
 }
 
-// Listen listens at an address inside the namespace.
+// Listen listens at an address inside the namespace, with SO_REUSEADDR as package net sets it.
 func (n *Network) Listen(address string) (net.Listener, error) {
 	config := net.ListenConfig{Control: n.adopt}
 	return config.Listen(context.Background(), "tcp4", address)

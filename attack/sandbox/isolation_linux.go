@@ -84,6 +84,10 @@ func (s *socketSource) adopt(_, _ string, c syscall.RawConn) error {
 		return fmt.Errorf("creating a socket in the namespace: %w", err)
 	}
 	defer unix.Close(inside)
+	// Connections inherit the option. Without it, they would keep a listener from listening again.
+	if err := unix.SetsockoptInt(inside, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
+		return os.NewSyscallError("setsockopt", err)
+	}
 	var dupErr error
 	err = c.Control(func(fd uintptr) { dupErr = unix.Dup3(inside, int(fd), unix.O_CLOEXEC) })
 	return errors.Join(err, dupErr)

@@ -10,7 +10,7 @@ start: >
 setup: >
   psql postgres://postgres@{on 1 "{client}"}/postgres -c 'SET synchronous_commit = on'
   -c 'CREATE TABLE IF NOT EXISTS sets (key text, element bigint)'
-client: {driver: exec, command: attack-postgres} # See cmd/attack-postgres.
+client: {driver: exec, command: attack-sql postgres} # See cmd/attack-sql.
 workload: {name: set, settle: 2s}
 expect: durable
 faults: [{kind: power-loss, nodes: all, for: 500ms}]

@@ -8,7 +8,7 @@ start: >
 setup: >
   psql postgres://postgres@{on 1 "{client}"}/postgres
   -c 'CREATE TABLE IF NOT EXISTS lists (key text PRIMARY KEY, elements bigint[])'
-client: {driver: exec, command: attack-postgres -think 20ms} # See cmd/attack-postgres.
+client: {driver: exec, command: attack-sql -think 20ms postgres} # See cmd/attack-sql.
 workload: list-append
 expect: serializable
 for: 10s

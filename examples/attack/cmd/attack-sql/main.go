@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+	"encoding/json"
 	"database/sql"
 	"errors"
 	"flag"
@@ -9,8 +11,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/lib/pq"
-
 	"github.com/holdfastdb/holdfast/examples/attack/internal/protocol"
 )
 
@@ -18,19 +18,24 @@ func main() {
 	var c client
 	flag.DurationVar(&c.think, "think", 0, "pause after each step of a transaction")
 	flag.Parse()
+	var known bool
+	if c.dialect, known = dialects[flag.Arg(0)]; !known {
+		log.Fatal("usage: attack-sql [-think DURATION] postgres|mariadb")
+	}
 	if err := protocol.Serve(os.Stdin, os.Stdout, c.handle); err != nil {
 		log.Fatal(err)
 	}
 }
 
 type client struct {
+	dialect
 	db    *sql.DB
 	think time.Duration
 }
 
 func (c *client) handle(r protocol.Request) (reply protocol.Reply, err error) {
 	if r.Type == "init" {
-		c.db, err = sql.Open("postgres", "postgres://postgres@"+r.Address+"/postgres?sslmode=disable")
+		c.db, err = sql.Open(c.driver, fmt.Sprintf(c.source, r.Address))
 		return nil, err
 	}
 	// A transaction that fails before COMMIT has no effect, whatever the error is.
@@ -41,8 +46,7 @@ func (c *client) handle(r protocol.Request) (reply protocol.Reply, err error) {
 	if reply, err = c.perform(tx, r); err != nil {
 		return nil, protocol.Aborted(errors.Join(err, tx.Rollback()))
 	}
-	err = tx.Commit()
-	if e, ok := errors.AsType[*pq.Error](err); ok && e.Code.Name() == "serialization_failure" {
+	if err = tx.Commit(); c.conflict(err) {
 		return nil, protocol.Aborted(err)
 	}
 	return reply, err
@@ -51,14 +55,14 @@ func (c *client) handle(r protocol.Request) (reply protocol.Reply, err error) {
 func (c *client) perform(tx *sql.Tx, r protocol.Request) (protocol.Reply, error) {
 	switch r.Type {
 	case "add":
-		_, err := tx.Exec(`INSERT INTO sets VALUES ($1, $2)`, r.Key, r.Element)
+		_, err := tx.Exec(c.insert, r.Key, r.Element)
 		return nil, err
 	case "read":
-		elements, err := list(tx, `SELECT array(SELECT element FROM sets WHERE key = $1)`, r.Key)
+		elements, err := list(tx, c.members, r.Key)
 		return protocol.Reply{"value": elements}, err
 	case "txn":
 		for i := range r.Txn {
-			if err := step(tx, &r.Txn[i]); err != nil {
+			if err := c.step(tx, &r.Txn[i]); err != nil {
 				return nil, err
 			}
 			time.Sleep(c.think)
@@ -69,25 +73,34 @@ func (c *client) perform(tx *sql.Tx, r protocol.Request) (protocol.Reply, error)
 }
 
 // step performs one step of a transaction, and fills in the result of a read.
-func step(tx *sql.Tx, s *[3]any) (err error) {
+func (c *client) step(tx *sql.Tx, s *[3]any) (err error) {
 	switch s[0] {
 	case "r":
-		s[2], err = list(tx, `SELECT elements FROM lists WHERE key = $1`, s[1])
+		s[2], err = list(tx, c.read, s[1])
 	case "append":
-		_, err = tx.Exec(`INSERT INTO lists VALUES ($1, ARRAY[$2::bigint])
-			ON CONFLICT (key) DO UPDATE SET elements = lists.elements || excluded.elements`, s[1], s[2])
+		_, err = tx.Exec(c.append, s[1], s[2])
 	default:
 		err = fmt.Errorf("the step %v is not part of the workload list-append", s[0])
 	}
 	return err
 }
 
-// list returns the array that a query selects, or an empty list if it selects no row.
-func list(tx *sql.Tx, query string, key any) ([]int64, error) {
-	elements := []int64{}
-	err := tx.QueryRow(query, key).Scan(pq.Array(&elements))
-	if errors.Is(err, sql.ErrNoRows) {
-		err = nil
+// list returns the numbers in all rows that a query selects.
+func list(tx *sql.Tx, query string, key any) ([]json.Number, error) {
+	rows, err := tx.Query(query, key)
+	if err != nil {
+		return nil, err
 	}
-	return elements, err
+	defer rows.Close()
+	elements := []json.Number{}
+	for rows.Next() {
+		var text string
+		if err := rows.Scan(&text); err != nil {
+			return nil, err
+		}
+		for element := range strings.FieldsSeq(text) {
+			elements = append(elements, json.Number(element))
+		}
+	}
+	return elements, rows.Err()
 }

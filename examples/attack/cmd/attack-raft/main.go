@@ -1,0 +1,49 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+	boltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+func main() {
+	listen := flag.String("listen", "", "address for clients")
+	peer := flag.String("peer", "", "address for the other nodes")
+	peers := flag.String("peers", "", "addresses of all nodes, separated by commas")
+	reads := flag.String("reads", "barrier", "what precedes a read: barrier, or verify, which is not enough")
+	flag.Parse()
+	s := &service{state: &state{values: map[string]string{}}, barrier: *reads == "barrier"}
+	var err error
+	if s.raft, err = startRaft(s.state, *peer, strings.Split(*peers, ",")); err != nil {
+		log.Fatal(err)
+	}
+	log.Fatal(http.ListenAndServe(*listen, s.routes()))
+}
+
+// startRaft keeps its files in the working directory.
+func startRaft(machine raft.FSM, self string, all []string) (*raft.Raft, error) {
+	config := raft.DefaultConfig()
+	config.LocalID, config.LogLevel = raft.ServerID(self), "INFO"
+	store, storeErr := boltdb.NewBoltStore("raft.db")
+	snapshots, snapshotErr := raft.NewFileSnapshotStore(".", 2, os.Stderr)
+	transport, transportErr := raft.NewTCPTransport(self, nil, 3, 5*time.Second, os.Stderr)
+	if err := errors.Join(storeErr, snapshotErr, transportErr); err != nil {
+		return nil, err
+	}
+	var members raft.Configuration
+	for _, address := range all {
+		members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(address), Address: raft.ServerAddress(address)})
+	}
+	err := raft.BootstrapCluster(config, store, store, snapshots, transport, members)
+	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
+		return nil, err
+	}
+	return raft.NewRaft(config, machine, store, store, snapshots, transport)
+}

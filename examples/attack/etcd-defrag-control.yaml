@@ -1,0 +1,14 @@
+# etcd-defrag.yaml with a version of etcd that has the fix.
+nodes: 3
+ports: [client, peer]
+start: >
+  etcd-3.7.4 --name n{id} --data-dir {dir}/data
+  --listen-client-urls http://{client} --advertise-client-urls http://{client}
+  --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
+  --initial-cluster {each "n{id}=http://{peer}"}
+client: etcd
+workload: register
+faults:
+  - kill
+  - {kind: command, nodes: all, run: "etcdctl --endpoints {client} defrag"}
+for: 3m
