@@ -117,6 +117,33 @@ provide_for_gallery() {
 	provide_postgres postgresql
 	PATH=$PATH:$PROGRAMS/nats-$nats
 	have nats-server || GOBIN=$PROGRAMS/nats-$nats go install github.com/nats-io/nats-server/v2@$nats || true
+	provide etcdctl etcd-client etcd || true
+	PATH=$PATH:$PROGRAMS/versions:/usr/sbin
+	build_etcd 3.5.2 || true
+	build_etcd 3.7.4 || true
+	provide_old_postgres || true
+	provide rsync rsync || true
+	provide lsof lsof || true
+	[[ -e /usr/lib/galera/libgalera_smm.so ]] || ! in_ci || ! have apt-get || apt_install mariadb-server galera-4 >"$STEP_DIR/apt.log" 2>&1 || cat "$STEP_DIR/apt.log"
+}
+
+# `go install` refuses etcd's module because of its replace directives, but another module can
+# build it.
+build_etcd() {
+	have "etcd-$1" && return
+	mkdir -p "$STEP_DIR/etcd-$1"
+	(
+		cd "$STEP_DIR/etcd-$1" && go mod init gallery && go get "go.etcd.io/etcd/server/v3@v$1" &&
+			go build -mod=mod -o "$PROGRAMS/versions/etcd-$1" go.etcd.io/etcd/server/v3
+	)
+}
+
+provide_old_postgres() {
+	local dir=$PROGRAMS/postgresql-12.3 program
+	have postgres-12.3 && return
+	have micromamba && micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge postgresql=12.3 || return
+	mkdir -p "$PROGRAMS/versions"
+	for program in initdb postgres; do ln -sf "$dir/bin/$program" "$PROGRAMS/versions/$program-12.3"; done
 }
 
 # require_c_compiler fails if cgo cannot work here. The race detector and SQLite need it.

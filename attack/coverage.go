@@ -19,7 +19,7 @@ import (
 // The counters of crashes in the evidence.
 const (
 	counterPowerLosses = "power losses"
-	counterRejoins = "rejoins"
+	counterRejoins     = "rejoins"
 	counterKills       = "kills"
 	counterComplete    = "power losses that could reach all data"
 )

@@ -46,7 +46,7 @@ func TestCoverageAddsUpTheNodes(t *testing.T) {
 		{Name: "crashes", Value: "1 power loss and 1 kill, at 1 of 2 call sites; they tore 2 files and undid 0 directory changes (filesystem: posix)"},
 		{Name: "files", Value: "log (10 writes, 8 syncs)"},
 		{Name: "never hit", Value: "remove log"},
-		{Name: "not tried", Value: "the faults pause, partition, delay, wipe, corrupt, pause-client, sync-error, full-disk, clock, slow-sync, hang-sync, throttle, burst"},
+		{Name: "not tried", Value: "the faults pause, partition, delay, wipe, corrupt, pause-client, sync-error, full-disk, clock, slow-sync, hang-sync, throttle, burst, stop, command"},
 	}, newCoverage(&test, crashes, []disk.Usage{usage(0), usage(1)}).describe(10).Facts)
 }
 

@@ -1,15 +1,15 @@
 package attack
 
 import (
-	"time"
-	"slices"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/attack/cluster"
 	"github.com/holdfastdb/holdfast/attack/course"

@@ -53,7 +53,7 @@ func Load(file string) (*Test, error) {
 
 func parse(file string, text []byte) (*Test, error) {
 	t := &Test{
-		Name: strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)),
+		Name:   strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)),
 		source: &source{file: file, text: text},
 	}
 	var err error

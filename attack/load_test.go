@@ -73,7 +73,7 @@ func TestAMistakeGetsItsLineAndASuggestion(t *testing.T) {
 		{"driver: etcd, port: client", `driver: exec, command: "x {clent}"`, 8, "client.command: unknown placeholder {clent}"},
 		{"register", "registers", 9, `did you mean "register"?`},
 		{"- kill", "- powerloss", 11, `did you mean "power-loss"?`},
-		{"- kill", "- {kind: kill, nodes: leader}", 11, "leader"},
+		{"- kill", "- {kind: kill, nodes: laeder}", 11, `did you mean "leader"?`},
 		{"[1, 3]", "[1, 7]", 12, "faults[1].nodes"},
 		{"for: 60s", "for: 60", 13, "expected a duration with a unit"},
 		{"for: 60s", "for: 100h", 13, "lower the rate"},
@@ -112,9 +112,9 @@ func TestAMistakeGetsItsLineAndASuggestion(t *testing.T) {
 
 // ATTACKFILE-5
 func TestAliasesCannotMultiplyAFile(t *testing.T) {
-	text := "faults: [&f {kind: kill, for: 1s, nodes: one}" + strings.Repeat(", *f", 10_000) + "]"
+	text := "faults: [&f {kind: kill, for: 1s, nodes: one}" + strings.Repeat(", *f", 100_000) + "]"
 	_, err := parse("t.yaml", []byte(text))
-	require.ErrorContains(t, err, "more than 20000 values")
+	require.ErrorContains(t, err, "more than 200000 values")
 }
 
 func TestAListOfNodesMayHaveAnAlias(t *testing.T) {

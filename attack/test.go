@@ -92,7 +92,8 @@ type Test struct {
 	Patience time.Duration `yaml:"patience"`
 	// Serial injects one fault at a time. By default, faults of different parts overlap.
 	Serial bool `yaml:"serial"`
-	// For is how long the workload runs, unless the faults have to wait for the cluster. The default is 30 s.
+	// For is how long the workload runs, unless the faults have to wait for the cluster. The
+	// default is 30 s.
 	For time.Duration `yaml:"for"`
 	// Quiet is the mean time between two faults.
 	Quiet time.Duration `yaml:"quiet"`

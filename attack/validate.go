@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/cluster"
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/attack/driver/etcd"
 	"github.com/holdfastdb/holdfast/attack/driver/exec"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
@@ -22,7 +23,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/internal/suggest"
-	"github.com/holdfastdb/holdfast/attack/driver/etcd"
 )
 
 // The limits of a test.

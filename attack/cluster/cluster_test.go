@@ -40,7 +40,12 @@ func TestPartitionAffectsOnlyItsLink(t *testing.T) {
 		r.start(1)
 		reply := make(chan string, 1)
 		go func() { reply <- must(r.try(1, "call "+r.address(2))) }()
-		await(t, func() bool { return r.Net().Effects(link).Held > 0 })
+		if network == Proxy {
+			await(t, func() bool { return r.Net().Effects(link).Held > 0 })
+		} else {
+			time.Sleep(200 * time.Millisecond) // The kernel drops the attempts, so nothing counts them.
+		}
+		require.Empty(t, reply)
 		require.Zero(t, r.Net().Effects(link).Passed)
 		r.Net().Set(nil)
 		require.Equal(t, "ok", <-reply)

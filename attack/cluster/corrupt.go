@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"slices"
-	"path/filepath"
 	"bytes"
 	"context"
 	"errors"
@@ -11,6 +9,8 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
+	"slices"
 )
 
 // victim is a file that can be corrupted.

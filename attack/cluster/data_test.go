@@ -70,13 +70,13 @@ func TestCorruptDamagesOnlyTheUsedPartOfData(t *testing.T) {
 	dir := r.Layout()[0].Dir
 	defer linkOutside(t, dir)()
 	require.NoError(t, os.WriteFile(dir+"/born", make([]byte, 100), 0o600))
-	require.Empty(t, must(r.Corrupt(t.Context(), 1, 0)))
+	require.Empty(t, must(r.Corrupt(t.Context(), 1, 0, "")))
 
 	data := "records" + strings.Repeat("\x00", 100<<10)
 	corrupt := func(seed uint64) string {
 		require.NoError(t, os.RemoveAll(dir+"/data"))
 		require.NoError(t, os.WriteFile(dir+"/data", []byte(data), 0o400))
-		return must(r.Corrupt(t.Context(), 1, seed))
+		return must(r.Corrupt(t.Context(), 1, seed, ""))
 	}
 	verbs := map[string]bool{}
 	for seed := range uint64(20) {
@@ -98,10 +98,10 @@ func TestDamageOutlastsPowerLossAndMarksExits(t *testing.T) {
 	r.do(1, "sh rm born")
 	r.do(1, "sync x")
 	r.do(1, "write "+strings.Repeat("x", 1000))
-	_, err := r.Corrupt(t.Context(), 1, 1)
+	_, err := r.Corrupt(t.Context(), 1, 1, "")
 	require.ErrorIs(t, err, errRunning)
 	require.NoError(t, r.Kill(t.Context(), 1))
-	require.Contains(t, must(r.Corrupt(t.Context(), 1, 1)), "data")
+	require.Contains(t, must(r.Corrupt(t.Context(), 1, 1, "")), "data")
 	damaged := r.read(1, "data")
 	require.NotEmpty(t, damaged)
 	must(r.LosePower(t.Context(), 1))

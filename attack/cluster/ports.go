@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -35,8 +36,10 @@ func (r PortRange) Len() int { return r.Last - r.First + 1 }
 
 // reserve listens at a free port on loopback.
 func (r PortRange) reserve() (net.Listener, error) {
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // Such a listener takes no socket filter, which the relay needs.
 	for _, i := range rand.Perm(r.Len()) {
-		l, err := net.Listen("tcp4", fmt.Sprint("127.0.0.1:", r.First+i))
+		l, err := config.Listen(context.Background(), "tcp4", fmt.Sprint("127.0.0.1:", r.First+i))
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return l, err
 		}

@@ -36,7 +36,7 @@ type memory struct {
 	killErr   error
 	// reply, if it returns an error, replaces the response to an operation.
 	reply  func(driver.Op) error
-	leader func(context.Context) (uint64, error)
+	leader func(context.Context, []uint64) (uint64, error)
 	exits  []process.Exit
 	closed bool
 	// real makes the system implement Servers.
@@ -210,7 +210,7 @@ func TestARunThatCannotBeCarriedOutHasNoVerdict(t *testing.T) {
 		"node 1 exited before it served (exit status 2)\nThe node's last output:\n  bad flag": {
 			exits: []process.Exit{{Node: 1, Status: "exit status 2", Output: "bad flag"}},
 		},
-		"no leader was found": {leader: func(context.Context) (uint64, error) { return 0, nil }},
+		"no leader was found": {leader: func(context.Context, []uint64) (uint64, error) { return 0, nil }},
 		"not permitted":       {killErr: errors.New("not permitted")},
 		"printed a picture":   {reply: after(50, func() error { return driver.Fatalf("printed a picture") })},
 	} {
@@ -239,9 +239,12 @@ func TestANodeThatExitsIsAViolationUnlessItHasAnExcuse(t *testing.T) {
 // servers adds the methods of Servers to a memory.
 type servers struct{ *memory }
 
-func (servers) Served(uint64, time.Time)                   {}
-func (servers) DescribeCrashes(_, _, _ time.Time) []string { return []string{"The crash."} }
-func (servers) Coverage(int) Coverage                      { return Coverage{} }
+func (servers) Served(uint64, time.Time)                            {}
+func (s servers) Serving() []uint64                                 { return s.Running() }
+func (servers) Visited(uint64) bool                                 { return true }
+func (servers) OutputBetween(uint64, time.Time, time.Time) string   { return "" }
+func (servers) DescribeCrashes(_ []int, _, _, _ time.Time) []string { return []string{"The crash."} }
+func (servers) Coverage(int) Coverage                               { return Coverage{} }
 
 // RUNNER-2
 func TestServersMustAcceptAWriteAfterTheFaults(t *testing.T) {

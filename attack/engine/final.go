@@ -1,18 +1,18 @@
 package engine
 
 import (
-	"math"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/internal/sleep"
-	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // writeFinally shows that the cluster still accepts writes (RUNNER-2). If all nodes accepted them

@@ -51,7 +51,8 @@ func (r *run) compareReplicas(ctx context.Context, violated bool) {
 			break
 		}
 		differing := disagreement(digests)
-		if rounds++; err != nil || !maps.Equal(digests, previous) {
+		rounds++
+		if err != nil || !maps.Equal(digests, previous) {
 			previous, steadySince, rounds = digests, time.Now(), 0
 		}
 		switch {

@@ -29,8 +29,8 @@ const (
 type run struct {
 	Config
 	// servers is the System, or nil if that does not implement Servers.
-	servers  Servers
-	nodes    nemesis.Nodes
+	servers Servers
+	nodes   nemesis.Nodes
 	traffic
 	recorder recorder
 	journal  *journal

@@ -1,12 +1,12 @@
 package engine
 
 import (
-	"sync/atomic"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
@@ -24,8 +24,10 @@ type session struct {
 	healed, final bool
 	// stranded is set if the client's node was down when the final reads ended.
 	stranded bool
-	// refusing is set if the client's node has refused its last operation.
+	// refusing is set if the client's node has refused its last operation, and refusal is the last
+	// such error.
 	refusing atomic.Bool
+	refusal  error
 }
 
 func newSession(r *run, number, node int) *session {
@@ -67,6 +69,9 @@ func (s *session) call(ctx context.Context, op driver.Op) (driver.Result, error)
 		// Some clients report any failure to connect as a refusal, so the node must have been reached.
 		failed, definite := errors.AsType[*driver.FailedError](err)
 		s.refusing.Store(definite && failed.Rule != driver.NotSent && servers.Visited(uint64(s.node)))
+		if s.refusing.Load() {
+			s.refusal = err
+		}
 		if err == nil || s.run.followersRefuse && s.refusing.Load() {
 			servers.Served(uint64(s.node), began)
 		}

@@ -1,16 +1,17 @@
 package engine
 
 import (
-	"slices"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 // pollInterval is the time between two probes, and between two looks at the nodes' processes.
@@ -119,11 +120,14 @@ func (r *run) probe(ctx context.Context) error {
 		}
 	}
 	for _, s := range followers {
-		r.followersRefuse, r.hasPrimaries = true, true
 		r.servers.Served(uint64(s.node), time.Now())
 		if s.number <= r.Faults.Nodes {
-			r.journal.log(fmt.Sprintf("node %d refuses clients, and counts as a follower", s.node))
+			r.journal.log(fmt.Sprintf("node %d refuses clients, and counts as a follower: %v", s.node, s.refusal))
 		}
+	}
+	if len(followers) > 0 {
+		r.followersRefuse, r.hasPrimaries = true, true
+		r.facts = append(r.facts, report.Fact{Name: "followers", Value: fmt.Sprintf("not read, since they refuse clients: %.200v", followers[0].refusal)})
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ type traffic struct {
 	calm     time.Time
 	refusals map[uint64]int
 	shards   map[int]*shard
+	writes   int
 }
 
 // shard has the writes to one group of replicas.
@@ -51,6 +52,7 @@ func (t *traffic) observe(e *workload.Entry, home int, sent time.Time) {
 	node := uint64(e.Node)
 	switch {
 	case e.AcknowledgedWrite():
+		t.writes++
 		t.hasPrimaries = t.hasPrimaries || e.Node != home
 		if t.shards[e.Result.Shard] == nil {
 			t.shards[e.Result.Shard] = &shard{writers: map[uint64]*writer{}}
@@ -72,6 +74,13 @@ func (s *shard) acknowledge(node uint64, sent time.Time) {
 	if sent.After(w.last) {
 		w.last = sent
 	}
+}
+
+// Writes implements nemesis.Service.
+func (t *traffic) Writes() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.writes
 }
 
 // Primaries implements nemesis.Service.

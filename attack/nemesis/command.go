@@ -27,7 +27,8 @@ func (in *injector) command(ctx context.Context, s Step) {
 		}
 	}
 	text := in.plan.describe(s)
-	if a.Effects = uint64(len(done)); len(done) < len(s.Nodes) {
+	a.Effects = uint64(len(done))
+	if len(done) < len(s.Nodes) {
 		text += fmt.Sprintf(" (%d of %d failed)", len(s.Nodes)-len(done), len(s.Nodes))
 	}
 	in.logf(s.Kind, "%s", text)

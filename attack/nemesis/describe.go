@@ -35,6 +35,9 @@ func (p Plan) Describe() string {
 	var b strings.Builder
 	for _, s := range steps[:min(len(steps), maxDescribed)] {
 		fmt.Fprintf(&b, "%7.2fs  for %5.2fs  %s: %s\n", s.At.Seconds(), s.For.Seconds(), s.Kind, p.describe(s))
+		if s.Long {
+			b.WriteString(strings.Repeat(" ", 22) + "(and as long as the node needs to fall far behind, which postpones the later steps)\n")
+		}
 	}
 	if len(steps) > maxDescribed {
 		b.WriteString("(later steps are not listed)\n")

@@ -30,7 +30,7 @@ type Executor struct {
 	// signaling is held while a node is killed, started, paused or resumed. It guards pausedBy,
 	// which has the fault that holds each paused node.
 	signaling sync.Mutex
-	pausedBy map[uint64]*Active
+	pausedBy  map[uint64]*Active
 
 	mu sync.Mutex
 	// baseline has the rules of the links in the absence of faults.

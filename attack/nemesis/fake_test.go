@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/disk"
+	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/internal/sleep"
@@ -39,7 +40,7 @@ func newFake(nodes int) *fake {
 }
 
 func (f *fake) target() Target {
-	return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f, DiskErrors: f, Clocks: f, Syncs: f, Load: f}
+	return Target{Nodes: f, Network: f, Power: f, Disks: f, Clients: f, DiskErrors: f, Clocks: f, Syncs: f, Load: f, Operator: f}
 }
 
 func (f *fake) healthy() bool {
@@ -100,6 +101,27 @@ func (f *fake) Resume(ctx context.Context, id uint64) (err error) {
 	}
 	return err
 }
+
+func (f *fake) RunFor(_ context.Context, id uint64, command string) error {
+	f.calls = append(f.calls, fmt.Sprint(command, " ", id))
+	if f.before != nil {
+		return f.before(command, id)
+	}
+	return nil
+}
+
+func (f *fake) Stop(_ context.Context, id uint64) (graceful bool, err error) {
+	if err = f.call("stop", id, false); err == nil {
+		f.exit(id)
+	}
+	return true, err
+}
+
+func (f *fake) Upgrade(id uint64, command string) error {
+	return f.call("upgrade to "+command, id, true)
+}
+
+func (f *fake) EnvOf(id uint64) driver.Env { return driver.Env{Node: driver.Node{ID: int(id)}} }
 
 // amount is the number of bytes, writes or files that a fault finds.
 func (f *fake) amount() int64 {
@@ -214,7 +236,7 @@ func (f *fake) Wipe(_ context.Context, id uint64) (int, error) {
 	return int(f.amount()), f.call("wipe", id, true)
 }
 
-func (f *fake) Corrupt(_ context.Context, id, _ uint64) (string, error) {
+func (f *fake) Corrupt(_ context.Context, id, _ uint64, _ string) (string, error) {
 	if err := f.call("corrupt", id, true); err != nil || f.idle {
 		return "", err
 	}
@@ -245,4 +267,12 @@ func once(faults ...Fault) Plan {
 		p.For += p.Quiet + f.For
 	}
 	return p
+}
+
+// anyFault returns a valid fault of a kind.
+func anyFault(kind Kind) Fault {
+	if kind == Command {
+		return Fault{Kind: kind, Run: "compact"}
+	}
+	return Fault{Kind: kind}
 }

@@ -136,8 +136,8 @@ type injector struct {
 	log     func(string)
 	// lasts ends with the time for faults, or with the first error. It only cuts waits short: a
 	// fault is carried out and undone with the context of the run.
-	lasts context.Context
-	stop  context.CancelFunc
+	lasts   context.Context
+	stop    context.CancelFunc
 	pace    *pace
 	leaders leaders
 	// sawLeader is set once Target.Leader has named a node.
@@ -209,6 +209,9 @@ func (in *injector) perform(ctx context.Context, s Step) {
 		in.inject(ctx, s)
 	case in.crash(ctx, s) && s.Mode == "":
 		aimed.Mode = modeTwice
+	}
+	if s.Long {
+		aimed.For = (in.x.Elapsed() - began).Round(time.Millisecond)
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -182,11 +182,11 @@ func TestCancellationReturnsAtOnce(t *testing.T) {
 	const during = 12 * time.Second
 	for _, kind := range Kinds() {
 		f := newFake(3)
-		got := play(t, once(Fault{Kind: kind}), f.target(), during)
+		got := play(t, once(anyFault(kind)), f.target(), during)
 		require.NoError(t, got.Err, kind)
 		require.Equal(t, during, got.took, kind)
 		require.Equal(t, verdict.Unknown, got.outcome(), kind)
-		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient, Clock, SlowSync, HangSync, Throttle, Burst}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
+		require.Equal(t, slices.Contains([]Kind{Partition, Delay, Pause, PauseClient, Clock, SlowSync, HangSync, Throttle, Burst, Command}, kind), f.healthy(), "%s: only killed nodes stay down", kind)
 	}
 }
 
@@ -209,7 +209,7 @@ func TestLeaderIsFoundWhenTheFaultBegins(t *testing.T) {
 	} {
 		f := newFake(3)
 		target := f.target()
-		target.Leader = func(context.Context) (id uint64, _ error) {
+		target.Leader = func(context.Context, []uint64) (id uint64, _ error) {
 			if len(c.answers) > 0 {
 				id, c.answers = c.answers[0], c.answers[1:]
 			}

@@ -18,6 +18,10 @@ const (
 	DefaultPatience = 40 * time.Second
 	// maxOvertime bounds the time by which the waits of the first round prolong the later rounds.
 	maxOvertime = 30 * time.Second
+	// farBehind is a number of writes that is beyond what common servers keep for a slow replica. A
+	// long absence lasts until the node has missed them, if that takes at most longestAbsence.
+	farBehind      = 7000
+	longestAbsence = 90 * time.Second
 	// reactionPoll is the time between two looks at the cluster during a wait.
 	reactionPoll = 20 * time.Millisecond
 )
@@ -174,10 +178,19 @@ func (in *injector) shouldHold(s Step) (hold bool) {
 	return hold
 }
 
-// hold waits for the failover if the step, which has just begun, is held.
+// hold waits for the cluster if the step, which has just begun, is held or long. The duration of
+// the step follows.
 func (in *injector) hold(s Step) {
-	if s.Held {
+	switch {
+	case s.Held:
 		in.awaitFailover(s, time.Now())
+	case s.Long:
+		before := in.target.Service.Writes()
+		in.wait(longAbsence)
+		missed := func() int { return in.target.Service.Writes() - before }
+		if withinReach := missed()*int(longestAbsence/longAbsence) >= farBehind; withinReach {
+			await(in.lasts, longestAbsence-longAbsence, func() bool { return missed() >= farBehind })
+		}
 	}
 }
 

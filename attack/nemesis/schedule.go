@@ -71,7 +71,7 @@ type Step struct {
 	// First is set for the first injection of a fault, and Opening if a later fault of the schedule
 	// has yet to be injected for the first time.
 	First, Opening bool
-	// Long is set for a long absence of a node.
+	// Long is set if For counts from the end of a long absence of the node.
 	Long bool
 	// Held is set if For counts from a failover. That is decided when the step begins.
 	Held bool
@@ -304,7 +304,7 @@ func (s *scheduler) prolong(step *Step) {
 	s.absences++
 	if s.absences%2 == 1 && time.Duration(s.long+1)*longAbsence <= p.For/longShare {
 		s.long++
-		step.Long, step.For = true, longAbsence
+		step.Long = true
 	}
 }
 

@@ -22,7 +22,8 @@ func randomPlan(seed uint64) Plan {
 	p := Plan{Nodes: 1 + r.IntN(7), HasLeader: r.IntN(2) == 0, Quiet: sometimes(5 * time.Second), Seed: seed}
 	p.Tolerates, p.Overlap, p.Series = r.IntN(p.Nodes), r.IntN(2) == 0, r.IntN(2) == 0
 	for n := 1 + r.IntN(8); len(p.Faults) < n; {
-		f := Fault{Kind: Kinds()[r.IntN(len(Kinds()))], For: sometimes(8 * time.Second)}
+		f := anyFault(Kinds()[r.IntN(len(Kinds()))])
+		f.For = sometimes(8 * time.Second)
 		if p.validateFault(f) == nil {
 			p.Faults = append(p.Faults, f)
 		}
@@ -53,7 +54,7 @@ func TestSchedulesKeepTheirInvariants(t *testing.T) {
 				check(s.For == f.For || f.For == 0 && s.For >= shortest && s.For <= longFault, "the duration is as listed")
 				end = s.At + s.For
 				check(end <= p.For, "the fault ends in time")
-				check(!s.Reset || s.Kind == Partition && times[s.Fault] > 0, "the first partition stalls")
+				check(s.Mode != modeReset || s.Kind == Partition && times[s.Fault] > 0, "the first partition stalls")
 				check(!s.Leader || p.HasLeader, "the leader can be found")
 				check((len(s.Nodes) == 0) == (s.Kind == PauseClient || s.Kind == Burst), "nodes are selected")
 				switch {
@@ -98,7 +99,7 @@ func TestEachShapeOfAPartitionStallsAndResets(t *testing.T) {
 		for p.Seed = range 10 {
 			seen := map[combination]bool{}
 			for _, s := range slices.Collect(p.Schedules()[0])[:c.want] {
-				seen[combination{s.Leader, s.Bridge != 0, s.Reset}] = true
+				seen[combination{s.Leader, s.Bridge != 0, s.Mode == modeReset}] = true
 			}
 			require.Len(t, seen, c.want)
 		}
@@ -165,7 +166,7 @@ func TestMistakesNameTheirSetting(t *testing.T) {
 		require.Empty(t, p.Schedules())
 	}
 	for _, kind := range Kinds() {
-		p := once(Fault{Kind: kind})
+		p := once(anyFault(kind))
 		require.ErrorContains(t, p.Check(Target{}), string(kind)+" cannot be applied")
 		require.NoError(t, p.Check(newFake(3).target()))
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/disk"
+	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
-	"github.com/holdfastdb/holdfast/attack/driver"
 )
 
 // Nodes are the processes of a cluster, with IDs from 1. A method returns nil only if it took
@@ -126,6 +126,8 @@ type Service interface {
 	// sent after a time, for a shard of which they had taken the writes. Without nodes, it reports
 	// whether any such write was acknowledged.
 	TookOver(from []uint64, since time.Time) bool
+	// Writes returns the number of acknowledged writes so far.
+	Writes() int
 	// Rejoining returns the nodes that have been started again, and do not serve yet.
 	Rejoining() []uint64
 }

@@ -1,10 +1,10 @@
 package nemesis
 
 import (
-	"path/filepath"
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"

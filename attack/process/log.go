@@ -1,9 +1,9 @@
 package process
 
 import (
-	"sort"
 	"fmt"
 	"os"
+	"sort"
 	"sync"
 	"time"
 )

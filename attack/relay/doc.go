@@ -29,5 +29,6 @@
 //	         reach the node before the stall ends. It counts as one held byte.
 //	PROXY-6  On Linux, an attempt to connect to a node that is down is refused. At a listener of
 //	         ForwardLink, it is also refused if the link is cut, and gets no answer if the link is
-//	         stalled. In all other cases the proxy accepts first, and then applies the rule.
+//	         stalled. That needs a listener at a named port, without Multipath TCP. In all other
+//	         cases the proxy accepts first, and then applies the rule.
 package relay

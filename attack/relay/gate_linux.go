@@ -11,7 +11,7 @@ import (
 // dropAll is a socket filter that lets no packet pass.
 var dropAll = unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
 
-// setAdmission changes how a listener answers, without giving up its port. That needs no privileges.
+// setAdmission changes how a listener answers, without giving up its port.
 func setAdmission(l net.Listener, from, to admission) error {
 	return control(l, func(fd int) (err error) {
 		switch to {

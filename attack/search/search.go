@@ -72,7 +72,8 @@ func Seeds(ctx context.Context, test attack.Test, o Options, execute Execute) (*
 	record := func(res *attack.Result, err error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if failure = cmp.Or(failure, err); err != nil {
+		if err != nil {
+			failure = cmp.Or(failure, err)
 			return
 		}
 		summary.Runs++

@@ -109,7 +109,8 @@ func (w *etcdWorkload) remember(e Entry) {
 	m := etcdmodel.New(0)
 	m.Load(max(1, response.Header.GetRevision()), records)
 	w.locked(func() {
-		if w.recent = m; w.start == nil {
+		w.recent = m
+		if w.start == nil {
 			w.start, w.witnessed = m, m.Revision()
 		}
 	})

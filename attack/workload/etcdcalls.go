@@ -208,7 +208,8 @@ func (responses watchResponses) String() string {
 			if e.Kv.GetModRevision() < last {
 				endEvents()
 			}
-			if last = e.Kv.GetModRevision(); first == 0 {
+			last = e.Kv.GetModRevision()
+			if first == 0 {
 				first = last
 			}
 		}

@@ -1,12 +1,12 @@
 package workload
 
 import (
-	"strings"
 	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/etcdcheck"
 	"github.com/holdfastdb/holdfast/checker/history"

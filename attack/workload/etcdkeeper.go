@@ -214,7 +214,8 @@ func (k *keeper) finish(ctx context.Context, revision int64) error {
 		}
 	}()
 	for b := (backoff{}); ; {
-		if k.keepStanding(ctx); k.next > revision {
+		k.keepStanding(ctx)
+		if k.next > revision {
 			return nil
 		}
 		if !b.wait(ctx) {

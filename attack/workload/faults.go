@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
-	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // fault is the period of one fault.

@@ -123,7 +123,8 @@ func (r *keyring) wrote(name string, outcome history.Outcome) {
 		if outcome == history.Unknown {
 			k.unknown++
 		}
-		if r.writes++; r.eras != nil && r.writes%eraWrites == 0 {
+		r.writes++
+		if r.eras != nil && r.writes%eraWrites == 0 {
 			r.eraLimit = []int{0, max(2, r.limit/4), 2}[r.eras.IntN(3)]
 		}
 		if k.writes >= cmp.Or(r.eraLimit, r.limit) || k.unknown >= maxUnknown {

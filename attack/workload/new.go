@@ -1,19 +1,19 @@
 package workload
 
 import (
-	"math/rand/v2"
-	"hash/crc32"
-	"errors"
 	"cmp"
+	"errors"
 	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/internal/suggest"
-	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 )
 
 // The levels of Options.Expect, apart from the isolation levels of the package consistency.

@@ -358,7 +358,8 @@ func TestNewRejectsMistakes(t *testing.T) {
 		{Options{Name: "register", Operations: []driver.Kind{"read", "writ"}}, "workload.operations", `did you mean "write"`},
 		{Options{Name: "register", Operations: []driver.Kind{"read", "cas"}}, "workload.operations", "needs the operation write"},
 		{Options{Name: "set", Keys: -1}, "workload.keys", "between 1 and"},
-		{Options{Name: "set", Settle: time.Second}, "workload.settle", "expect: durable"},
+		{Options{Name: "set", Settle: -time.Second}, "workload.settle", "negative"},
+		{Options{Name: "set", MaxSteps: 2}, "workload.max-steps", "list-append"},
 		{Options{Name: "set", Hold: time.Second}, "workload.hold", "workload lock"},
 	} {
 		_, err := New(c.options)

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
-// Valid reports whether an operation is within etcd's default limits, and can succeed in some state.
+// Valid reports whether an operation is within etcd's default limits, and can ever succeed.
 func Valid(op *etcdpb.RequestOp) bool {
 	return cmp.Or(checkForm(op, 128), checkDuplicates(op)) == etcdpb.Failure_SUCCESS
 }

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/internal/fields"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // keys has prefixes of other keys, and the smallest and the largest byte.

@@ -1,12 +1,12 @@
 package report
 
 import (
-	"strings"
 	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"

@@ -10,6 +10,6 @@ start: >
 client: etcd
 workload: etcd
 faults: [partition]
-clients: 12
+clients: 24
 rate: 1000
 for: 3m

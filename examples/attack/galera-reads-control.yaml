@@ -34,4 +34,5 @@ setup: >
   CREATE TABLE IF NOT EXISTS test.sets (name varchar(20), element bigint PRIMARY KEY, KEY (name))'
 client: {driver: exec, command: attack-sql mariadb} # See cmd/attack-sql.
 workload: set
-for: 15s
+rate: 1000
+for: 30s

@@ -32,11 +32,17 @@ type exhibit struct {
 }
 
 var (
-	redis    = []string{"redis-server", "redis-cli", "redis-check-aof"}
-	nats     = []string{"nats-server", "attack-nats"}
-	etcd     = []string{"etcd"}
-	postgres = []string{"initdb", "postgres", "psql", "attack-postgres"}
-	embedded = []string{"attack-embedded"}
+	redis       = []string{"redis-server", "redis-cli", "redis-check-aof"}
+	nats        = []string{"nats-server", "attack-nats"}
+	etcd        = []string{"etcd"}
+	postgres    = []string{"initdb", "postgres", "psql", "pg_basebackup", "attack-sql"}
+	oldPostgres = []string{"initdb-12.3", "postgres-12.3", "psql", "attack-sql"}
+	oldEtcd     = []string{"etcd-3.5.2", "etcdctl"}
+	newEtcd     = []string{"etcd-3.7.4", "etcdctl"}
+	mariadb     = []string{"mariadbd", "mariadb", "attack-sql"}
+	galera      = []string{"mariadbd", "mariadb", "attack-sql", "rsync", "lsof"}
+	raft        = []string{"attack-raft"}
+	embedded    = []string{"attack-embedded"}
 )
 
 var exhibits = []exhibit{
@@ -46,6 +52,8 @@ var exhibits = []exhibit{
 	{"redis-everysec-control", "", redis},
 	{"redis-tail", "process/died.*Bad file format", redis},
 	{"redis-tail-control", "", redis},
+	{"redis-cluster", "durability/lost-writes", redis},
+	{"redis-cluster-control", "", redis},
 	{"nats-directory", "durability/lost-writes", nats},
 	{"nats-sync", "durability/lost-writes", nats},
 	{"nats-sync-control", "", nats},
@@ -55,6 +63,27 @@ var exhibits = []exhibit{
 	{"etcd-mutex", "mutual-exclusion/two-holders", etcd},
 	{"etcd-mutex-control", "", etcd},
 	{"etcd-burst", "", etcd},
+	{"etcd-defrag", "replicas/diverged", oldEtcd},
+	{"etcd-defrag-control", "", newEtcd},
+	{"etcd-watch", "etcd/watch/went-back", etcd},
+	{"etcd-watch-control", "", newEtcd},
+	{"etcd-leases", "etcd/lease/ended-early", etcd},
+	{"etcd-leases-control", "", newEtcd},
+	{"etcd-deletion", "etcd/watch/missed-deletion", etcd},
+	{"etcd-deletion-control", "", newEtcd},
+	{"etcd-members", "", newEtcd},
+	{"raft-barrier", "linearizability/", raft},
+	{"raft-barrier-control", "", raft},
+	{"galera-crash", "durability/lost-writes", galera},
+	{"galera-crash-control", "", galera},
+	{"galera-reads", "linearizability/set", galera},
+	{"galera-reads-control", "", galera},
+	{"mariadb-updates", "snapshot-isolation/", mariadb},
+	{"mariadb-updates-control", "", mariadb},
+	{"postgres-serializable", "serializable/G2", oldPostgres},
+	{"postgres-serializable-control", "", postgres},
+	{"postgres-standby", "linearizability/set", postgres},
+	{"postgres-standby-control", "", postgres},
 	{"postgres-commit", "durability/lost-writes", postgres},
 	{"postgres-commit-control", "", postgres},
 	{"postgres-skew", "serializable/G2", postgres},
@@ -74,6 +103,7 @@ var exhibits = []exhibit{
 	{"holdfast-register", "", []string{"holdfast"}},
 	{"holdfast-burst", "", []string{"holdfast"}},
 	{"holdfast-etcd", "", []string{"holdfast"}},
+	{"holdfast-watch", "", []string{"holdfast", "etcdctl"}},
 	{"holdfast-lock", "", []string{"holdfast"}},
 }
 

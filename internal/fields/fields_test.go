@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/internal/fields"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 func TestFillReachesEveryField(t *testing.T) {

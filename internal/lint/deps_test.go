@@ -42,12 +42,12 @@ var roles = []role{
 	{"kv/kvpb/... kv/etcdpb", "* protobuf", "tests", false, "only generated files import gRPC here"},
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},
 	{"attack/driver/etcd attack/internal/rpc attack/workload", "* grpc google.golang.org/protobuf/... kv/etcdpb", "store", false, "these speak etcd's gRPC API, and know nothing of Holdfast"},
-	{"checker/etcdcheck checker/etcdmodel internal/fields", "* google.golang.org/protobuf/... kv/etcdpb", "store", false, "the model of etcd's API shares only the messages with the store"},
+	{"checker/etcdcheck checker/etcdmodel", "* google.golang.org/protobuf/... kv/etcdpb", "store", false, "the model of etcd's API shares only the messages with the store"},
 	{"attack/...", "*", "store", false, "the faults for real processes work with any server"},
 	{"examples/attack/cmd/attack-embedded", "* pebble", "", false, "Pebble is one of the libraries that this wrapper puts under attack"},
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
 	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/dialog/... testsuite/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
-	{"testsuite/... internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
+	{"testsuite/... internal/fields internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
 	{"...", "*", "", false, "gRPC, protobuf and Pebble can change without the rest: use kv/client, env.Engine or env.FS, or convert at the edge"},
 }
 
@@ -57,7 +57,7 @@ var sets = map[string]string{
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
 	"decisions": "kv/feature kv/limit kv/flow kv/health kv/ordered kv/kvop kv/keyspace kv/etcd/stream kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
 	"shells":    "kv/auth kv/client kv/etcd kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/service kv/storage/...",
-	"store": "decisions shells kv/kvpb/... kv/wal/... kv/datadir/... kv/backup/... kv/redis/... raft/... hashing/... testsuite/... netsim/...",
+	"store":     "decisions shells kv/kvpb/... kv/wal/... kv/datadir/... kv/backup/... kv/redis/... raft/... hashing/... testsuite/... netsim/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
 	"harness": "netsim/... checker/... testsuite/... internal/property testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +

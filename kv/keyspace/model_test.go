@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -20,7 +21,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // Goal: keyspaces behave like the model, wherever batches end and whenever they are reopened, and

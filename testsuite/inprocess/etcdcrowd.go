@@ -13,16 +13,16 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
+	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/checker/etcdcheck"
-	"github.com/holdfastdb/holdfast/checker/history"
 )
 
 const (
@@ -53,7 +53,7 @@ type etcdCrowd struct {
 
 	mu sync.Mutex
 	// calls has the writes, and the ranges that have succeeded.
-	calls []etcdcheck.Call
+	calls  []etcdcheck.Call
 	leases []*crowdLease
 	// seen has each revision that was the highest in any response so far.
 	seen []seenRevision
@@ -252,7 +252,9 @@ func (c *crowdClient) put(ctx context.Context, key string, lease int64, other *e
 		response.ResponseTxn = &etcdpb.TxnResponse{}
 		err = c.call(ctx, etcdtest.Txn, op.RequestTxn, response.ResponseTxn)
 	}
-	c.locked(func() { c.calls = append(c.calls, etcdcheck.Call{Op: op, Outcome: etcdOutcome(err), Response: response}) })
+	c.locked(func() {
+		c.calls = append(c.calls, etcdcheck.Call{Op: op, Outcome: etcdOutcome(err), Response: response})
+	})
 	return err
 }
 

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"time"
 
-
+	"github.com/holdfastdb/holdfast/checker/etcdcheck"
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
-	"github.com/holdfastdb/holdfast/checker/etcdcheck"
 )
 
 // This file checks what an etcdCrowd has recorded.

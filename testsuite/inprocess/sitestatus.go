@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/fields"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/internal/fields"
 )
 
 // This file checks what a calm cluster tells its operators: the responses of Status and Placement

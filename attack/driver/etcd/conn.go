@@ -1,12 +1,12 @@
 package etcd
 
 import (
-	"slices"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
-	"github.com/holdfastdb/holdfast/internal/suggest"
 	"github.com/holdfastdb/holdfast/attack/internal/rpc"
+	"github.com/holdfastdb/holdfast/internal/suggest"
 )
 
 // The values of Driver.Reads.

@@ -23,11 +23,11 @@ const (
 // v3lock.proto.
 const (
 	rangeKey, rangeEnd, rangeSerializable                    = 1, 2, 7
-	rangeLimit, rangeRevision = 3, 4
-	responseHeader, headerMemberID, headerRevision = 1, 2, 3
-	rangeResponseKVs, rangeResponseMore = 2, 3
-	statusResponseLeader = 4
-	kvKey = 1
+	rangeLimit, rangeRevision                                = 3, 4
+	responseHeader, headerMemberID, headerRevision           = 1, 2, 3
+	rangeResponseKVs, rangeResponseMore                      = 2, 3
+	statusResponseLeader                                     = 4
+	kvKey                                                    = 1
 	kvCreateRevision, kvModRevision, kvValue                 = 2, 3, 5
 	putKey, putValue                                         = 1, 2
 	compareTarget, compareKey, compareRevision, compareValue = 2, 3, 6, 7

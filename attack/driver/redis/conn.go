@@ -43,10 +43,10 @@ func classify(text string, failed []string) error {
 // conn is a connection to one server.
 type conn struct {
 	address string
-	socket net.Conn
-	reader *bufio.Reader
-	failed []string
-	closed bool
+	socket  net.Conn
+	reader  *bufio.Reader
+	failed  []string
+	closed  bool
 	// asking makes call send ASKING before each command.
 	asking bool
 }

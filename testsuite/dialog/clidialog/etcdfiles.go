@@ -14,10 +14,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // This file writes the files of an etcd that has had a random history. It shares no code with the

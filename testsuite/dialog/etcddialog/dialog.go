@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 )
 
 // Dialog is the only client of a keyspace. Its exported fields may be changed between two calls of

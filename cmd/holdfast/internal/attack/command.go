@@ -1,23 +1,23 @@
 package attack
 
 import (
-	"sync"
-	"math/rand/v2"
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/attack"
+	"github.com/holdfastdb/holdfast/attack/search"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/suggest"
-	"github.com/holdfastdb/holdfast/attack/search"
-	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
 const maxRuns, maxJobs = 1_000_000, 64

@@ -11,10 +11,10 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/recovery"
+	"github.com/holdfastdb/holdfast/attack/search"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/attack/search"
 	"github.com/holdfastdb/holdfast/internal/plural"
 )
 

@@ -10,7 +10,7 @@ import (
 // dialect is what differs between the servers. Its queries return numbers, separated by spaces.
 type dialect struct {
 	// source is the format of the data source name, for the address of a node.
-	driver, source            string
+	driver, source                string
 	insert, members, append, read string
 	// conflict reports whether the error of a commit means that the transaction was rolled back.
 	conflict func(error) bool

@@ -1,14 +1,15 @@
 package main
 
 import (
-	"strings"
-	"encoding/json"
+	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/examples/attack/internal/protocol"
@@ -39,7 +40,7 @@ func (c *client) handle(r protocol.Request) (reply protocol.Reply, err error) {
 		return nil, err
 	}
 	// A transaction that fails before COMMIT has no effect, whatever the error is.
-	tx, err := c.db.Begin()
+	tx, err := c.db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: r.Type == "read"})
 	if err != nil {
 		return nil, protocol.Aborted(err)
 	}
