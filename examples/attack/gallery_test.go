@@ -147,7 +147,10 @@ func TestGallery(t *testing.T) {
 		t.Run(e.name, func(t *testing.T) {
 			e.skipUnlessPossible(t)
 			runs := findingRuns
-			if e.finding == "" {
+			test, err := attack.Load(e.name + ".yaml")
+			require.NoError(t, err)
+			// Many runs of the long controls would not fit into a night.
+			if e.finding == "" && test.For < time.Minute {
 				runs = controlRuns
 			}
 			if runs == 0 {

@@ -1,5 +1,5 @@
-# Holdfast under every kind of fault except bursts, through its etcd port. The history must be
-# linearizable.
+# Holdfast under every kind of fault except bursts, stops and commands, through its etcd port. The
+# history must be linearizable.
 nodes: 3
 ports: [etcd, peer]
 start: >
