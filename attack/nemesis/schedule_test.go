@@ -171,3 +171,22 @@ func TestMistakesNameTheirSetting(t *testing.T) {
 		require.NoError(t, p.Check(newFake(3).target()))
 	}
 }
+
+func TestEveryScheduleMakesAValidScript(t *testing.T) {
+	for seed := range uint64(300) {
+		p := randomPlan(seed)
+		p.Reactive = p.Nodes > 1
+		script := []ScriptStep{}
+		var original []Step
+		for _, schedule := range p.Schedules() {
+			for s := range schedule {
+				original, script = append(original, s), append(script, p.scriptStep(s, s.At))
+			}
+		}
+		scripted := p.Scripted(script)
+		require.NoError(t, scripted.Validate(), "seed %d", seed)
+		for i, s := range scripted.scriptSteps() {
+			require.Equal(t, p.describe(original[i]), scripted.describe(s), "seed %d", seed)
+		}
+	}
+}

@@ -5,13 +5,14 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 )
 
-// digestPage is the number of keys in one read of a digest.
-const digestPage = 500
+// digestPage is the number of keys in one read of a digest, unless their values are too large.
+const digestPage = 2048
 
 // IsLeader implements driver.LeaderFinder.
 func (d *Driver) IsLeader(ctx context.Context, env driver.Env) (bool, error) {
@@ -41,10 +42,14 @@ func (d *Driver) Digest(ctx context.Context, env driver.Env) (shard, digest stri
 		return "", "", err
 	}
 	revision := inHeader(response, headerRevision)
-	hash, keys := sha256.New(), 0
+	hash, keys, limit := sha256.New(), 0, int64(digestPage)
 	for from, more := "\x00", true; more; {
-		page := message{}.text(rangeKey, from).text(rangeEnd, "\x00").integer(rangeLimit, digestPage)
+		page := message{}.text(rangeKey, from).text(rangeEnd, "\x00").integer(rangeLimit, limit)
 		response, err := c.call(ctx, methodRange, page.integer(rangeRevision, revision).integer(rangeSerializable, 1))
+		if hasCode(err, codes.ResourceExhausted) && limit > 1 {
+			limit /= 2
+			continue
+		}
 		if err != nil {
 			return "", "", err
 		}
