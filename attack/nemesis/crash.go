@@ -33,6 +33,9 @@ func (in *injector) crash(ctx context.Context, s Step) (twice bool) {
 		if len(s.Nodes) == in.plan.Nodes && !in.awaitService(s.Nodes, in.plan.For) {
 			return twice
 		}
+		if s.series() && in.plan.Reactive { // The next crash is for nodes that serve.
+			await(in.lasts, until-in.x.Elapsed(), func() bool { return len(in.rejoining()) == 0 })
+		}
 		if !s.series() || in.x.Elapsed() >= until || !in.wait(time.Duration(random.Int64N(int64(seriesGap)))) {
 			return twice
 		}

@@ -9,4 +9,4 @@ start: >
 client: etcd
 workload: etcd
 faults: [hang-sync]
-for: 90s
+for: 3m

@@ -35,6 +35,7 @@ setup: >
 client: {driver: exec, command: attack-sql mariadb} # See cmd/attack-sql.
 workload: set
 expect: durable
-faults: [{kind: power-loss, nodes: all}]
+# After a second crash during its recovery, Galera needs an operator.
+faults: [{kind: power-loss, nodes: all, mode: once}]
 rate: 100
-for: 10s
+for: 8s
