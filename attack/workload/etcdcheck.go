@@ -28,6 +28,11 @@ func (w *etcdWorkload) Check(_ context.Context, run *Run) *Checked {
 		for _, id := range f.IDs {
 			ids = append(ids, history.OpID(id))
 		}
+		for i := range run.Entries { // A compaction at a missed revision is the first suspect.
+			if c, compacts := run.Entries[i].Op.Custom.(*compaction); compacts && c.Revision == f.Missed {
+				ids = append(ids, history.OpID(run.Entries[i].ID))
+			}
+		}
 		// Watches and leases go wrong without any help from a torn file.
 		r.Add(Finding{Oracle: Etcd, Aspect: f.Aspect, Message: fmt.Sprintf("%.1500s", f.Message), Entries: r.entries(ids), stale: !strings.HasPrefix(f.Aspect, "history/")})
 	}

@@ -18,7 +18,7 @@ import (
 
 const (
 	// maxFindings is the number of violations that a check reports, and maxExplanations the number
-	// of those that it explains for a terminal.
+	// of those that it explains for a terminal, besides the first one of each further kind.
 	maxFindings     = 10
 	maxExplanations = 3
 	// maxRows is the number of operations in an explanation.
@@ -181,8 +181,12 @@ func (r *Review) Checked(summary string) *Checked {
 	if r.omitted > 0 {
 		c.Case.Evidence.Add("violations left out", int64(r.omitted))
 	}
-	for i := range r.findings[:min(len(r.findings), maxExplanations)] {
-		c.Explanations = append(c.Explanations, r.explain(&r.findings[i]))
+	explained := map[string]bool{}
+	for i := range r.findings {
+		if f := &r.findings[i]; i < maxExplanations || !explained[f.Oracle+"/"+f.Aspect] {
+			explained[f.Oracle+"/"+f.Aspect] = true
+			c.Explanations = append(c.Explanations, r.explain(f))
+		}
 	}
 	c.Write = func(dir string, page Page) error { return r.write(dir, &page, summary) }
 	return c

@@ -69,6 +69,8 @@ type Finding struct {
 	Aspect, Message string
 	// IDs are those of the calls and spans that show it.
 	IDs []int
+	// Missed is the revision of an event that a watch has not received, or 0.
+	Missed int64
 }
 
 // Result is the result of Check.

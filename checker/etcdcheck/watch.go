@@ -1,6 +1,7 @@
 package etcdcheck
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/etcdmodel"
@@ -14,7 +15,11 @@ func (c *checker) checkWatches() {
 	compacted := c.Model.Clone()
 	compacted.Apply(&etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: min(c.Compacted, compacted.Revision())}})
 	for _, w := range c.Watches {
-		c.report(CheckWatch(compacted, w))
+		f := CheckWatch(compacted, w)
+		if f != nil && c.acknowledged[f.Missed] != nil {
+			f.IDs = append(f.IDs, c.acknowledged[f.Missed].ID)
+		}
+		c.report(f)
 		if w.Compacted > c.Compacted {
 			c.report(finding("watch/canceled", nil, "a watch was canceled as compacted at revision %d, but nobody has compacted beyond %d", w.Compacted, c.Compacted))
 		}
@@ -42,20 +47,26 @@ func CheckWatch(m *etcdmodel.Model, w Watch) *Finding {
 		missing := slices.IndexFunc(want, func(e *etcdpb.Event) bool {
 			return !slices.ContainsFunc(got, func(other *etcdpb.Event) bool { return sameChange(e, other) })
 		})
-		switch {
-		case missing < 0:
+		if missing < 0 {
 			return wrongEvent(m, w, s, got, want)
-		case len(s.Events) == 0:
-			return finding("watch/early-progress", []int{s.ID}, "a watch was told that it had all events up to revision %d, but it had not received the change of %q at revision %d",
-				s.Last, want[missing].Kv.Key, want[missing].Kv.ModRevision)
-		case want[missing].Type == etcdpb.Event_DELETE:
-			return finding("watch/missed-deletion", []int{s.ID}, "a watch from revision %d did not receive the deletion of %q at revision %d",
-				s.First, want[missing].Kv.Key, want[missing].Kv.ModRevision)
 		}
-		return finding("watch/missed-event", []int{s.ID}, "a watch from revision %d did not receive the put of %q at revision %d",
-			s.First, want[missing].Kv.Key, want[missing].Kv.ModRevision)
+		return missedEvent(s, want[missing])
 	}
 	return nil
+}
+
+func missedEvent(s Span, e *etcdpb.Event) *Finding {
+	aspect, change := "watch/missed-event", "put"
+	if e.Type == etcdpb.Event_DELETE {
+		aspect, change = "watch/missed-deletion", "deletion"
+	}
+	watch := fmt.Sprint("a watch from revision ", s.First)
+	if len(s.Events) == 0 {
+		aspect, watch = "watch/early-progress", fmt.Sprintf("a watch was told that it had all events up to revision %d, but", s.Last)
+	}
+	f := finding(aspect, []int{s.ID}, "%s did not receive the %s of %q at revision %d", watch, change, e.Kv.Key, e.Kv.ModRevision)
+	f.Missed = e.Kv.ModRevision
+	return f
 }
 
 func sameChange(a, b *etcdpb.Event) bool {
