@@ -12,4 +12,4 @@ workload: list-append
 expect: serializable
 clients: 10
 rate: 1500
-for: 60s
+for: 4m
