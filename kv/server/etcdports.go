@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/etcd"
@@ -15,7 +14,9 @@ type etcdPorts struct {
 	// current is in the order of Config.Etcd. It does not change once the node serves.
 	current []datadir.Served
 
-	mu sync.Mutex
+	// saving is taken while recorded is changed and saved. It is no mutex, since a save can wait for
+	// a slow disk, and virtual time stands still while a goroutine waits for a mutex.
+	saving chan struct{}
 	// recorded also has the ports that are no longer served, because they may still have clients.
 	recorded []datadir.Served
 }
@@ -89,6 +90,7 @@ func (s *Server) checkEtcdPorts() {
 		return
 	}
 	p := &s.etcdPorts
+	p.saving = make(chan struct{}, 1)
 	var err error
 	if p.recorded, err = datadir.ReadServed(s.cfg.FS, s.dir.Path()); err != nil {
 		s.log.Warn("cannot read which keyspaces this node has served, so the cluster is asked", "error", err)
@@ -120,8 +122,8 @@ func (s *Server) checkEtcdPorts() {
 // recordEtcdPort records that an address is served, and saves the record.
 func (s *Server) recordEtcdPort(served datadir.Served) {
 	p := &s.etcdPorts
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.saving <- struct{}{}
+	defer func() { <-p.saving }()
 	p.record(served)
 	// A full disk must not close the port. Without the record, the next run asks the cluster again.
 	if err := datadir.WriteServed(s.cfg.FS, s.dir.Path(), p.recorded); err != nil {
