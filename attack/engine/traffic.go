@@ -42,23 +42,24 @@ type writer struct{ first, last time.Time }
 // refused reports whether a server has answered an operation with a definite error.
 func refused(e *workload.Entry) bool { return e.Outcome == history.Failed && e.Rule != driver.NotSent }
 
-// observe takes note of an operation that a client of the node home has sent at some time.
+// observe takes note of an operation that a client of the node home has sent at some time. Taking
+// a lock counts as a write.
 func (t *traffic) observe(e *workload.Entry, home int, sent time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.shards == nil {
 		t.shards, t.refusals = map[int]*shard{}, map[uint64]int{}
 	}
-	node := uint64(e.Node)
+	node, acquires := uint64(e.Node), e.Op.Kind == driver.Acquire
 	switch {
-	case e.AcknowledgedWrite():
+	case e.AcknowledgedWrite(), acquires && e.Outcome == history.OK && e.Result.Applied:
 		t.writes++
 		t.hasPrimaries = t.hasPrimaries || e.Node != home
 		if t.shards[e.Result.Shard] == nil {
 			t.shards[e.Result.Shard] = &shard{writers: map[uint64]*writer{}}
 		}
 		t.shards[e.Result.Shard].acknowledge(node, sent)
-	case refused(e) && workload.IsWrite(&e.Op) && sent.Before(t.calm):
+	case refused(e) && (acquires || workload.IsWrite(&e.Op)) && sent.Before(t.calm):
 		t.refusals[node]++
 	}
 }

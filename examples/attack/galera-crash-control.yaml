@@ -5,6 +5,9 @@ init: >
   mkdir data;
   {first "mariadb-install-db --no-defaults --datadir={dir}/data --innodb-log-file-size=8M --auth-root-authentication-method=normal"}
 files:
+  notify: | # Galera does not sync the files that a joining node has received.
+    #!/bin/sh
+    sync -f {dir}
   my.cnf: |
     [mysqld]
     datadir={dir}/data
@@ -18,6 +21,7 @@ files:
     innodb_log_file_size=8M
     innodb_buffer_pool_size=32M
     wsrep_on=ON
+    wsrep_notify_cmd={dir}/notify
     wsrep_provider=/usr/lib/galera/libgalera_smm.so
     wsrep_cluster_address=gcomm://{each "{group}"}
     wsrep_node_address={group}
