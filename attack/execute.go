@@ -106,7 +106,7 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		Name: t.Name, Dir: dir, Driver: t.Client, Workload: w, Faults: t.plan(), Course: course.New(),
 		Clients: t.Clients, Rate: t.Rate, Load: t.Load, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
 		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), ExitHints: exitHints,
-		Convergence: cmp.Or(t.Workload.Settle, engine.DefaultConvergence),
+		Convergence: max(t.Workload.Settle, engine.DefaultConvergence),
 		SaveScript: func(script []Step, lasted time.Duration) error {
 			return t.withScript(script, lasted).Save(filepath.Join(dir, ScriptFile))
 		},

@@ -141,8 +141,8 @@ type Options struct {
 	Operations []driver.Kind `yaml:"operations"`
 	// Keys is the number of keys that are in use at a time, or 0 to let the seed choose.
 	Keys int `yaml:"keys"`
-	// Settle is how long final reads may remain incomplete at the level durable, and how long
-	// replicas may differ at the end.
+	// Settle is how long final reads may remain incomplete at the level durable. If it exceeds 30
+	// s, it is also how long replicas may differ at the end.
 	Settle time.Duration `yaml:"settle"`
 	// Hold is the mean time for which a client of the workload lock stays in its critical section.
 	Hold time.Duration `yaml:"hold"`

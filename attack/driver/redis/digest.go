@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 )
+
+var errOnlySentinel = errors.New("the node has a sentinel, but no server")
 
 // Digest implements driver.Digester. In the mode plain, the final reads already go to each node.
 func (d *Driver) Digest(ctx context.Context, env driver.Env) (shard, digest string, err error) {
@@ -22,6 +25,9 @@ func (d *Driver) Digest(ctx context.Context, env driver.Env) (shard, digest stri
 	r := newRouter(d, env)
 	defer r.close()
 	server, shard, err := r.ownServer(ctx)
+	if errors.Is(err, errOnlySentinel) {
+		return fmt.Sprint("sentinel ", env.Node.ID), "no data", nil
+	}
 	if err != nil {
 		return "", "", err
 	}
@@ -46,6 +52,9 @@ func (r *router) ownServer(ctx context.Context) (server *conn, primary string, e
 		// Only the port of the sentinels is a setting. The primary shows the name of the other port.
 		_, port := r.env.NodeAt(r.primaries[0].address)
 		server, err = r.connect(ctx, r.env.Node.Addresses[port])
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			err = errOnlySentinel
+		}
 		return server, "", err
 	}
 	if server, err = r.connect(ctx, r.home); err != nil {
