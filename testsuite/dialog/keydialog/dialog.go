@@ -3,6 +3,7 @@ package keydialog
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"slices"
@@ -144,6 +145,9 @@ func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
 		d.settleLocks(ctx)
 	}
 	d.settleMirrors(ctx)
+	for _, m := range d.mirrors {
+		m.beforeWithdrawal = maps.Clone(d.Keys.entries)
+	}
 	withdraw()
 	d.withdrawn = true
 	d.denyWaiters(ctx)

@@ -30,6 +30,8 @@ type mirror struct {
 	// start and have had no event, if the watch has no initial state.
 	events map[string]*storepb.Event
 	old    map[string]Entry
+	// beforeWithdrawal has the keys as they were when the watch last had its permissions.
+	beforeWithdrawal map[string]Entry
 	// partial is set if such a watch has been reset, after which it may lack keys without an event.
 	partial bool
 }
@@ -99,6 +101,14 @@ func (m *mirror) watches(key string) bool {
 	return slices.ContainsFunc(m.ranges(), func(r dialog.Need) bool { return r.Contains(key) })
 }
 
+// couldRead reports whether an event only has what its key had before the permission was withdrawn.
+// A watch that is reset just then sends the state again, and that may already be on its way.
+func (m *mirror) couldRead(e *storepb.Event) bool {
+	before, existed := m.beforeWithdrawal[string(e.Key)]
+	sameVersion := before.Version == 0 || before.Version == e.Version
+	return existed && e.Kind == storepb.Event_PUT && string(e.Value) == before.Value && sameVersion
+}
+
 func (m *mirror) isWithdrawn() bool { return !m.condition.Permits(m.ranges()...) }
 
 // open begins or resumes the watch at any node.
@@ -165,7 +175,7 @@ func (d *Dialog) apply(m *mirror, e *storepb.Event) error {
 		m.partial = m.partial || !m.request.InitialState
 	case !m.watches(key) || e.Kind == storepb.Event_KIND_UNSPECIFIED:
 		return errors.New("it has not asked for that")
-	case !m.condition.Permits(dialog.Key(dialog.Read, key)):
+	case !m.condition.Permits(dialog.Key(dialog.Read, key)) && !m.couldRead(e):
 		return errors.New("it has lost the permission for that key")
 	case last != nil && (e.Version <= last.Version || e.Group != last.Group):
 		return fmt.Errorf("the last event of that key was {%.300v}", last)
