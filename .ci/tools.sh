@@ -113,11 +113,11 @@ provide_for_patroni() {
 provide_for_gallery() {
 	local nats=v2.15.2
 	provide redis-server redis-server redis-server || true
-	provide etcd etcd-server etcd || true
+	provide etcd etcd-server etcd=3.4 || true # later versions have fixed several of the findings
 	provide_postgres postgresql
 	PATH=$PATH:$PROGRAMS/nats-$nats
 	have nats-server || GOBIN=$PROGRAMS/nats-$nats go install github.com/nats-io/nats-server/v2@$nats || true
-	provide etcdctl etcd-client etcd || true
+	provide etcdctl etcd-client etcd=3.4 || true
 	PATH=$PATH:$PROGRAMS/versions:/usr/sbin
 	build_etcd 3.5.2 || true
 	build_etcd 3.7.4 || true
