@@ -54,6 +54,8 @@ type node struct {
 	// disk and clock are nil unless the configuration asks for them.
 	disk  *disk.Disk
 	clock *clock.Clock
+	// tempDir is the node's TMPDIR. It is empty if the network is Proxy.
+	tempDir string
 
 	// acting is held during each operation on the node.
 	acting sync.Mutex
@@ -128,6 +130,12 @@ func (c *Cluster) build() (err error) {
 			return err
 		}
 		c.nodes, dirs = append(c.nodes, n), append(dirs, n.Dir, disk.Scratch(n.Dir), copiesOf(n.Dir))
+		if c.cfg.Network == Namespaces {
+			if n.tempDir, err = makeTempDir(); err != nil {
+				return err
+			}
+			dirs = append(dirs, n.tempDir)
+		}
 	}
 	if c.janitor, err = process.NewJanitor(dirs...); err != nil {
 		return err
@@ -143,6 +151,17 @@ func (c *Cluster) build() (err error) {
 		}
 	}
 	return nil
+}
+
+// makeTempDir creates a directory for a node's temporary files. Servers name such files by their
+// process IDs, which are the same in all namespaces. The directory is not in Config.Dir, whose path
+// may be too long for a Unix socket.
+func makeTempDir() (string, error) {
+	parent, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(parent, "attack-")
 }
 
 // equip gives a node its program, its log and its disk.
@@ -281,6 +300,9 @@ func (c *Cluster) closeNode(n *node) error {
 	}
 	if n.log != nil {
 		err = errors.Join(err, n.log.Close())
+	}
+	if n.tempDir != "" {
+		err = errors.Join(err, removeTree(n.tempDir))
 	}
 	return err
 }

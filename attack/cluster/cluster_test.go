@@ -82,6 +82,15 @@ func TestIsolatedNodeIsAnOrdinaryUserWithFreshPIDs(t *testing.T) {
 	require.Equal(t, "absent", r.do(1, "sh kill -0 "+stale+" 2>&- || echo absent"))
 }
 
+func TestIsolatedNodesDoNotShareTemporaryFiles(t *testing.T) {
+	r := launch(t, config(t.TempDir(), Namespaces, 2))
+	tempDir := r.do(1, `sh touch "$TMPDIR/table" && echo "$TMPDIR"`)
+	require.FileExists(t, tempDir+"/table")
+	require.Equal(t, "absent", r.do(2, `sh test -d "$TMPDIR" && ! test -e "$TMPDIR/table" && echo absent`))
+	require.NoError(t, r.Close(true))
+	require.NoDirExists(t, tempDir)
+}
+
 // CLUSTER-2
 func TestDialFailsUnlessTheServerIsReached(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, network Network) {

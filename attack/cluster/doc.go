@@ -27,5 +27,6 @@
 // reset; only Dial reports the refusal. With Proxy, a connection that its sender has already
 // closed when the relay looks it up counts as a client's, and so passes a partition. Also with
 // Proxy, nodes share the host's /dev/shm and System V IPC, where a killed server may leave objects.
-// Files that a server writes outside its directory are never removed.
+// Files that a server writes outside its directory are never removed, except that with Namespaces
+// each node has its own TMPDIR for the length of the run.
 package cluster

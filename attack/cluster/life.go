@@ -48,6 +48,7 @@ func (c *Cluster) command(n *node, commands ...string) process.Command {
 	cmd := process.Command{Shells: commands, Dir: n.Dir, Stdout: n.log, Stderr: n.log, Janitor: c.janitor}
 	if c.cfg.Network == Namespaces {
 		cmd.Isolation = &sandbox.Isolation{}
+		cmd.Env = append(os.Environ(), "TMPDIR="+n.tempDir)
 	}
 	return cmd
 }
