@@ -22,7 +22,8 @@ func TestConnectionWaitsForTheEndOfAStall(t *testing.T) {
 	}
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	n.ForwardLink(toNode, front, dial)
+	// The wrapper hides the socket, so the proxy has to accept the connection before it holds it.
+	n.ForwardLink(toNode, struct{ net.Listener }{front}, dial)
 	n.Set(map[Link]Rule{toNode: {Hold: HoldForth}})
 
 	c, err := net.Dial("tcp", front.Addr().String())
