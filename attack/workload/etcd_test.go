@@ -212,3 +212,28 @@ func TestTheWorkloadEtcdFindsEachBugAndPassesTheModel(t *testing.T) {
 		})
 	}
 }
+
+// A keeper is often stuck in a call on its lease just after its node has been cut off.
+func TestAKeeperThatWasHeldUpKeepsItsStandingWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &modelEtcd{began: time.Now(), model: etcdmodel.New(0)}
+		session := &modelSession{server: server, number: 1, random: rand.New(rand.NewPCG(1, 1))}
+		w := newEtcd(Options{Name: Etcd, Keys: 1}).(*etcdWorkload)
+		w.Step(t.Context(), session)
+		k := w.keeperOf(session)
+		k.keepStanding(t.Context())
+		defer func() { k.standing.stream.close() }()
+		first := k.standing
+
+		w.Write(t.Context(), session)
+		time.Sleep(2 * watchLife)
+		k.keepStanding(t.Context())
+		require.Equal(t, 1, first.events)
+		require.Same(t, first, k.standing, "the event may have arrived long ago")
+
+		w.Write(t.Context(), session)
+		time.Sleep(keeperPause)
+		k.keepStanding(t.Context())
+		require.NotSame(t, first, k.standing, "a watch that keeps up is replaced")
+	})
+}

@@ -52,6 +52,8 @@ type watch struct {
 	// events counts the events so far, and until is the end of its life.
 	events int
 	until  time.Time
+	// polled is when its responses were last taken.
+	polled time.Time
 }
 
 func (k *keeper) step(ctx context.Context, g etcdmodel.Generator) {
@@ -67,12 +69,13 @@ func (k *keeper) step(ctx context.Context, g etcdmodel.Generator) {
 func (k *keeper) keepStanding(ctx context.Context) {
 	w, node := k.workload, k.session.Node()
 	if current := k.standing; current != nil {
-		before := current.events
+		// Events that have waited for the keeper do not show that the node still gets any.
+		before, overdue := current.events, current.polled.After(current.until)
 		open := k.receive(current)
 		k.next = max(k.next, current.next, current.Compacted)
 		w.locked(func() { w.witnessed = max(w.witnessed, current.next-1) })
 		// A watch that gets nothing stays, since the moment in which its node catches up is the test.
-		if open && (current.events == before || time.Now().Before(current.until)) {
+		if open && (current.events == before || !overdue) {
 			return
 		}
 		current.stream.close()
@@ -121,6 +124,7 @@ func (k *keeper) open(ctx context.Context, request *etcdpb.WatchCreateRequest, a
 // receive records what has arrived on a watch, and reports whether the watch is still open.
 func (k *keeper) receive(w *watch) (open bool) {
 	responses, open := w.stream.take()
+	w.polled = time.Now()
 	if len(responses) == 0 {
 		return open
 	}
