@@ -35,4 +35,4 @@ setup: >
 client: {driver: exec, command: attack-sql mariadb} # See cmd/attack-sql.
 workload: set
 rate: 1000
-for: 30s
+for: 90s
