@@ -1,11 +1,10 @@
-# etcd-leases.yaml with a version of etcd that has the fix.
+# etcd-leases.yaml with Holdfast as the server. etcd 3.7.4 is no control, because its fix only makes
+# the bug rare.
 nodes: 3
-ports: [client, peer]
+ports: [etcd, peer]
 start: >
-  etcd-3.7.4 --name n{id} --data-dir {dir}/data
-  --listen-client-urls http://{client} --advertise-client-urls http://{client}
-  --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
-  --initial-cluster {each "n{id}=http://{peer}"}
+  holdfast server --id {id} --peers {each "{id}={peer}"} --data {dir}/data
+  {once "--new"} --partitions 2 --etcd-listen test={etcd}
 client: etcd
 workload: etcd
 faults: [hang-sync]

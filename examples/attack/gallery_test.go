@@ -68,7 +68,7 @@ var exhibits = []exhibit{
 	{"etcd-watch", "etcd/watch/went-back", etcd},
 	{"etcd-watch-control", "", newEtcd},
 	{"etcd-leases", "etcd/lease/ended-early", etcd},
-	{"etcd-leases-control", "", newEtcd},
+	{"etcd-leases-control", "", []string{"holdfast"}},
 	{"etcd-deletion", "etcd/watch/missed-deletion", etcd},
 	{"etcd-deletion-control", "", newEtcd},
 	{"etcd-members", "", newEtcd},
