@@ -1,6 +1,7 @@
 // Package attack runs Jepsen-style tests against any server, on one machine and without root. It
 // starts a cluster from shell commands, runs a workload while it injects faults, and checks what
-// the clients saw. `holdfast attack FILE.yaml` does the same from a file; see docs/attack.md.
+// the clients saw. `holdfast attack FILE.yaml` does the same from a file; see
+// docs/test-your-system/attack.md.
 //
 //	func TestWritesSurvivePowerLoss(t *testing.T) {
 //		attack.Run(t, attack.Test{

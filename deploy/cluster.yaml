@@ -17,13 +17,13 @@
 #   kubectl set env statefulset/holdfast HOLDFAST_REJOIN-     # when the node is ready; then apply this file again
 #
 # For encryption and authentication, store the certificates of each node in a secret, and apply this file without
-# the marks "tls:" (docs/security.md says how a running cluster changes over):
+# the marks "tls:" (docs/operate/security.md says how a running cluster changes over):
 #
 #   holdfast certs create --cluster holdfast --nodes 1=holdfast-client,2=holdfast-client,3=holdfast-client
 #   kubectl create secret generic holdfast-node-1 --from-file certs/node-1     # ca.crt, tls.crt and tls.key; likewise 2 and 3
 #   sed 's/# tls: //' deploy/cluster.yaml | kubectl apply -f -
 #
-# To serve a keyspace to etcd's clients at https://holdfast-client:2379 (docs/etcd.md), remove the marks "etcd:" as
+# To serve a keyspace to etcd's clients at https://holdfast-client:2379 (docs/reference/etcd-api.md), remove the marks "etcd:" as
 # well. Without certificates, the port needs --insecure. Each further keyspace needs a port of its own.
 #
 #   sed 's/# tls: //; s/# etcd: //' deploy/cluster.yaml | kubectl apply -f -

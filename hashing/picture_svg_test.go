@@ -75,7 +75,7 @@ func (p panel) bars(values []float64, shift float64, color string) {
 // roundUp returns the next multiple of a tick.
 func roundUp(value, tick float64) float64 { return math.Ceil(value/tick) * tick }
 
-// drawPicture draws the chart of docs/sharding.md.
+// drawPicture draws the chart of docs/concepts/sharding.md.
 func drawPicture(ours, modulo, ring growth) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 880 760" width="880" height="760" font-family="system-ui, -apple-system, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="%s" role="img" aria-labelledby="title desc">`+"\n", colorInk)

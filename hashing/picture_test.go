@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the chart of docs/sharding.md")
+var rewrite = flag.Bool("rewrite", false, "write the chart of docs/concepts/sharding.md")
 
 // The chart shows a cluster that grows from one node to sixteen.
 const (
@@ -96,8 +96,8 @@ func leastMoves(n int) int {
 	return picturePartitions * min(pictureReplicas, n) / n
 }
 
-// Goal: the chart of docs/sharding.md is current, and this scheme moves least and is fair, unlike
-// the others. Use -rewrite to write the chart.
+// Goal: the chart of docs/concepts/sharding.md is current, and this scheme moves least and is fair,
+// unlike the others. Use -rewrite to write the chart.
 func TestPictureOfBalanceAndMovementIsCurrent(t *testing.T) {
 	mine, naive, ring := grow(ours), grow(modulo), grow(ringAlone)
 	for i := 1; i < pictureNodes; i++ {

@@ -35,9 +35,9 @@ func TestDriftAtTheBoundLeavesLeasesSafe(t *testing.T) {
 	}
 }
 
-// Goal: beyond the bound a lease may fail, and the testbed detects it (docs/guarantees.md). Method:
-// the same plan for nodes that allow for a drift of 0.1 %: the old leader returns an overwritten
-// value.
+// Goal: beyond the bound a lease may fail, and the testbed detects it
+// (docs/reference/guarantees.md). Method: the same plan for nodes that allow for a drift of 0.1 %:
+// the old leader returns an overwritten value.
 func TestDriftBeyondTheBoundShowsAStaleRead(t *testing.T) {
 	p, within := leasePlan(t, "drift-beyond-the-bound.json"), leasePlan(t, "drift-within-the-bound.json")
 	require.Less(t, p.Settings.MaxClockDrift, netsim.MaxDrift)

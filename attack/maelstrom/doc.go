@@ -2,7 +2,7 @@
 // (github.com/jepsen-io/maelstrom): each node reads messages from its standard input and writes
 // messages to its standard output, one JSON object per line. The package starts the nodes, routes
 // their messages in memory, provides the services lin-kv, seq-kv, lww-kv and lin-tso, and runs a
-// workload with the attack engine. docs/maelstrom.md is the manual.
+// workload with the attack engine. docs/test-your-system/maelstrom.md is the manual.
 //
 // Programs know the nodes by their Names, and the engine by IDs that count from 1.
 //

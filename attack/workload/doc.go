@@ -1,6 +1,6 @@
 // Package workload defines what the clients of an attack do, and how their history is checked.
-// New returns the built-in workloads, which docs/attack-file.md describes. A Go test
-// brings its own as a Custom. Other implementations of Workload can use Review for their
+// New returns the built-in workloads, which docs/test-your-system/attack-file.md describes. A Go
+// test brings its own as a Custom. Other implementations of Workload can use Review for their
 // explanations and reports.
 //
 // # Invariants

@@ -1,3 +1,3 @@
-// Package consistency names the guarantees that a history can be checked against. docs/checking.md
-// defines each of them.
+// Package consistency names the guarantees that a history can be checked against.
+// docs/test-your-system/checking.md defines each of them.
 package consistency

@@ -6,7 +6,7 @@
 // to it. Timestamps in nanoseconds are only for display, since a wall clock cannot order two events
 // that are close together.
 //
-// docs/history-format.md describes the file format (JSON lines, versioned).
+// docs/test-your-system/history-format.md describes the file format (JSON lines, versioned).
 //
 // # Invariants
 //

@@ -4,7 +4,7 @@
 // Reading has two steps. Parse reads EDN, JSON or a log, and pairs invocations with completions.
 // The resulting File converts to registers or transactions (History), or to the operations of an
 // object model (Objects); Models says which of those fit. Read, ReadWith and ReadObjects do both
-// steps. docs/history-format.md lists the accepted shapes.
+// steps. docs/test-your-system/history-format.md lists the accepted shapes.
 //
 // Write produces a history of registers (Knossos), or transactions (Elle), where a single operation
 // has one or two micro-operations.

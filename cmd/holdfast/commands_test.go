@@ -87,9 +87,10 @@ func TestReleasedCommandsAndFlagsStay(t *testing.T) {
 	require.False(t, keeps(today, "put --timeout bool "))
 }
 
-// Goal: the manual names each command. Method: search docs/cli.md for the path of each, as code.
+// Goal: the manual names each command. Method: search docs/reference/cli.md for the path of each,
+// as code.
 func TestManualNamesEachCommand(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cli.md")
+	page, err := os.ReadFile("../../docs/reference/cli.md")
 	require.NoError(t, err)
 	for _, line := range flagsOf(root(t))[1:] {
 		path, _, isFlag := strings.Cut(line, "--")
@@ -97,6 +98,6 @@ func TestManualNamesEachCommand(t *testing.T) {
 			continue
 		}
 		named := bytes.Contains(page, []byte("`"+path+"`")) || bytes.Contains(page, []byte("`"+path+" "))
-		require.True(t, named, "docs/cli.md does not name `%s`", path)
+		require.True(t, named, "docs/reference/cli.md does not name `%s`", path)
 	}
 }

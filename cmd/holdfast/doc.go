@@ -1,3 +1,3 @@
 // Command holdfast runs nodes, accesses and manages clusters, and has the benchmark, simulator and
-// checkers. docs/cli.md describes it.
+// checkers. docs/reference/cli.md describes it.
 package main

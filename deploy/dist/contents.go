@@ -62,7 +62,7 @@ var sharedSources = []source{
 	{"LICENSE", file{archive: "LICENSE", rpm: "/usr/share/licenses/holdfast/LICENSE", kind: files.TypeRPMLicense}},
 	{"deploy/dist/files/copyright", file{deb: "/usr/share/doc/holdfast/copyright"}},
 	{"kv/kvpb/storepb/holdfast.proto", everywhere("holdfast.proto", "/usr/share/holdfast/holdfast.proto")},
-	{"docs/install.md", everywhere("install.md", "/usr/share/doc/holdfast/install.md")},
+	{"docs/start/install.md", everywhere("install.md", "/usr/share/doc/holdfast/install.md")},
 }
 
 // completions has the completion script of each shell.

@@ -54,8 +54,8 @@ func below(root string, args []string) []string {
 }
 
 // Goal: the deb has all that a cluster needs. Method: unpack it outside the source tree, edit the
-// configuration as docs/install.md says, and run the command lines of the units. Each node has a
-// directory in place of its machine's root.
+// configuration as docs/start/install.md says, and run the command lines of the units. Each node
+// has a directory in place of its machine's root.
 func TestClusterRunsFromTheDeb(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the deb is for Linux")

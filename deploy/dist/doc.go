@@ -1,6 +1,6 @@
 // Command dist builds the files of a release: archives, debs, rpms and their checksums. `make dist`
-// runs it, and docs/install.md describes the results. It is a module of its own, so that users of
-// Holdfast do not depend on nfpm.
+// runs it, and docs/start/install.md describes the results. It is a module of its own, so that
+// users of Holdfast do not depend on nfpm.
 //
 // Its tests install Holdfast as users do, from the deb and with `go install`, and run a cluster.
 //

@@ -1,6 +1,6 @@
 // Package gallery holds tests for `holdfast attack` that reproduce anomalies of real servers and
 // storage libraries. If a setting or a later version avoids the finding NAME.yaml, the control
-// NAME-control.yaml has that. docs/attack-gallery.md describes them.
+// NAME-control.yaml has that. docs/test-your-system/gallery.md describes them.
 //
 // The directory is a module of its own, because the programs below cmd need the libraries of those
 // systems.

@@ -6,6 +6,6 @@
 //	holdfast attack maelstrom -w broadcast --bin ./node --nemesis partition -- broadcast
 //	holdfast attack maelstrom -w broadcast --bin ./node --nemesis partition -- broadcast no-retry
 //
-// Without arguments, it takes the workload from the environment and has no bug. docs/maelstrom.md
-// lists the bugs.
+// Without arguments, it takes the workload from the environment and has no bug.
+// docs/test-your-system/maelstrom.md lists the bugs.
 package main

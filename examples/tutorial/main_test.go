@@ -20,7 +20,7 @@ import (
 // Goal: the tutorial shows the program that is tested. Method: the page's Go blocks, joined in
 // order, must equal main.go.
 func TestThePageShowsTheWholeProgram(t *testing.T) {
-	page, err := os.ReadFile("../../docs/tutorial.md")
+	page, err := os.ReadFile("../../docs/start/tutorial.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("main.go")
 	require.NoError(t, err)

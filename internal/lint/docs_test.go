@@ -31,7 +31,7 @@ var (
 	// placeholder matches a path element that the reader replaces, as in testsuite/workload/NAME.
 	placeholder = regexp.MustCompile(`/[A-Z]+(/.*|\.go|\.yaml)?$`)
 	goBlock     = regexp.MustCompile("(?s)```go\n(.*?)```")
-	// pagePath matches the path of a page from the root, such as docs/cli.md.
+	// pagePath matches the path of a page from the root, such as docs/reference/cli.md.
 	pagePath = regexp.MustCompile(`\bdocs/[\w/-]+\.md|\b\w[\w/]*/README\.md`)
 )
 
@@ -209,7 +209,7 @@ func TestDocsPagesAreLinkedFromTheReadme(t *testing.T) {
 // write in backticks.
 func TestDocsNameOnlyPathsThatExist(t *testing.T) {
 	m := loadManual(t, moduleFiles)
-	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/glossary.md"} {
+	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference/glossary.md"} {
 		t.Run(page, func(t *testing.T) {
 			require.NotEmpty(t, m.pages[page])
 			requireNone(t, m.missingPaths(page), "Write the current path.")
@@ -244,7 +244,7 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 // Goal: the code in the guide to the Go client compiles and prints what the guide says. Method:
 // each Go block must be an excerpt of the client's examples, apart from indentation.
 func TestDocsQuoteTheClientExamples(t *testing.T) {
-	guide, err := fs.ReadFile(moduleFiles, "docs/go-client.md")
+	guide, err := fs.ReadFile(moduleFiles, "docs/develop/go-client.md")
 	require.NoError(t, err)
 	examples, err := fs.ReadFile(moduleFiles, "kv/client/example_test.go")
 	require.NoError(t, err)

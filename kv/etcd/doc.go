@@ -1,5 +1,6 @@
 // Package etcd serves etcd's v3 API, over gRPC and as JSON over HTTP. Each listener belongs to
-// one keyspace, which looks like one etcd cluster. docs/etcd.md describes what clients see.
+// one keyspace, which looks like one etcd cluster. docs/reference/etcd-api.md describes what
+// clients see.
 //
 // The package only translates. Package keyspace executes the requests in the keyspace's partition,
 // which the node's own client reaches through package service, so any node serves any keyspace, and

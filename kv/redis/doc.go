@@ -6,7 +6,7 @@
 // writes the replies in the order of the commands. A command on keys is translated into a plan:
 // either a list of operations of the store, or a function that reads before it writes. The same
 // plan serves a command on its own, between MULTI and EXEC, and in a script, where it runs in a
-// transaction of the Go client. docs/redis.md lists the commands.
+// transaction of the Go client. docs/reference/redis.md lists the commands.
 //
 // Limits: there are at most Config.MaxConns connections. A connection starts no further command
 // while it has 1,024 commands in progress, 16 MiB of commands and replies, or 64 reads in progress.

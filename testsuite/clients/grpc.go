@@ -141,7 +141,7 @@ func callUnary(ctx context.Context, kv kvpb.KVClient, op *client.Op) (got reply,
 	return got, true
 }
 
-// outcomeOfStatus implements "Outcomes over gRPC" in docs/guarantees.md (REAL-3).
+// outcomeOfStatus implements "Outcomes over gRPC" in docs/reference/guarantees.md (REAL-3).
 func outcomeOfStatus(err error) history.Outcome {
 	st := status.Convert(err)
 	for _, detail := range st.Details() {

@@ -214,8 +214,8 @@ func (c *redisConn) read() {
 	}
 }
 
-// replyError classifies a reply by "Errors" in docs/redis.md (REAL-3). The first word of an error
-// reply is its code.
+// replyError classifies a reply by "Errors" in docs/reference/redis.md (REAL-3). The first word of
+// an error reply is its code.
 func replyError(reply any) (history.Outcome, error) {
 	switch reply := reply.(type) {
 	case notSent:

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// guideBlocks returns the blocks of commands in the first half of docs/etcd-migration.md.
+// guideBlocks returns the blocks of commands in the first half of docs/etcd/move.md.
 func guideBlocks(t *testing.T) (blocks []string) {
-	page, err := os.ReadFile("../../docs/etcd-migration.md")
+	page, err := os.ReadFile("../../docs/etcd/move.md")
 	require.NoError(t, err)
 	there, _, _ := strings.Cut(string(page), "## Back to etcd")
 	for _, m := range regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(there, -1) {

@@ -33,7 +33,7 @@ func contentsOf(etcdctl tool) contents {
 }
 
 // A kube-apiserver with kubeadm's certificates moves from etcd to Holdfast and back, by the steps
-// of docs/etcd-migration.md. Only its endpoints change.
+// of docs/etcd/move.md. Only its endpoints change.
 func TestKubeAPIServerMovesThereAndBack(t *testing.T) {
 	requireNightly(t, "kube-apiserver", "kubectl", "kubeadm")
 	dir := t.TempDir()

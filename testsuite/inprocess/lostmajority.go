@@ -28,7 +28,7 @@ const (
 )
 
 // lostMajority ends a run with the permanent loss of most nodes under load, and recovers a new
-// cluster from the disks of the others. It checks what "A lost majority" in docs/operations.md
+// cluster from the disks of the others. It checks what "A lost majority" in docs/operate/nodes.md
 // guarantees.
 type lostMajority struct {
 	run    *Run

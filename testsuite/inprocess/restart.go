@@ -16,7 +16,7 @@ import (
 )
 
 // OracleRestart requires that a node which is stopped gracefully replies to every Redis command
-// that takes effect, as docs/redis.md says.
+// that takes effect, as docs/reference/redis.md says.
 const OracleRestart = "restart"
 
 const restartKey = "restart/counter"

@@ -16,14 +16,14 @@ import (
 )
 
 // OracleCertificates requires that nodes follow changes of their TLS directories as
-// docs/security.md says.
+// docs/operate/security.md says.
 const OracleCertificates = "certificates"
 
 // reloadBound is the documented time within which a node uses changed files.
 const reloadBound = 10 * time.Second
 
-// rotation replaces the CA of a healed cluster by the procedure in docs/security.md. During the
-// first step, one node has a certificate on disk that it must not use.
+// rotation replaces the CA of a healed cluster by the procedure in docs/operate/security.md. During
+// the first step, one node has a certificate on disk that it must not use.
 type rotation struct {
 	run  *Run
 	next *secure.CA

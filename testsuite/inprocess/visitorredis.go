@@ -70,8 +70,8 @@ func (r *redisVisitor) logIn() {
 	}
 }
 
-// redisAdmission classifies a reply by "Errors" in docs/redis.md. The first word of an error reply
-// is its code.
+// redisAdmission classifies a reply by "Errors" in docs/reference/redis.md. The first word of an
+// error reply is its code.
 func redisAdmission(reply any) admission {
 	switch reply := reply.(type) {
 	case resp.Error:

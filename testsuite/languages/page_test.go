@@ -33,7 +33,7 @@ func read(t *testing.T, path string) string {
 
 // blocks returns the page's code blocks in a language.
 func blocks(t *testing.T, language string) (code []string) {
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(read(t, "docs/other-languages.md"), -1) {
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(read(t, "docs/develop/other-languages.md"), -1) {
 		code = append(code, m[1])
 	}
 	return code

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
 
-// exitFailure is the exit code of a node that cannot start (docs/cli.md).
+// exitFailure is the exit code of a node that cannot start (docs/reference/cli.md).
 const exitFailure = 1
 
 // refuses starts a node that must end by itself with exit code 1, and returns what it said.

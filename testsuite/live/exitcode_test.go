@@ -54,8 +54,8 @@ func (k command) requireExit(t *testing.T, exit Exit) {
 	}
 }
 
-// Goal: the program has the exit codes of docs/cli.md, with enough nodes, too few, and none.
-// Method: tables of commands, run against a cluster that loses its nodes.
+// Goal: the program has the exit codes of docs/reference/cli.md, with enough nodes, too few, and
+// none. Method: tables of commands, run against a cluster that loses its nodes.
 func TestExitCodesTellHowACommandEnded(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()

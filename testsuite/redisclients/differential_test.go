@@ -20,9 +20,9 @@ var (
 // knownDifferences are not failures. A sequence ends at such a difference, because the servers may
 // have different data after it.
 //
-// The generator avoids the other differences that docs/redis.md lists: it stays within the size
-// limits, sends no inline commands, and creates a key before it watches it, since Holdfast does not
-// notice that a missing key was created and deleted again.
+// The generator avoids the other differences that docs/reference/redis.md lists: it stays within
+// the size limits, sends no inline commands, and creates a key before it watches it, since Holdfast
+// does not notice that a missing key was created and deleted again.
 var knownDifferences = map[string]func(difference) bool{
 	"DBSIZE of Redis counts keys that have expired but are not deleted yet": func(d difference) bool {
 		theirs, _ := strconv.Atoi(d.redis.text)

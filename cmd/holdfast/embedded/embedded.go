@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
-// The exit codes of docs/cli.md that commands on data have.
+// The exit codes of docs/reference/cli.md that commands on data have.
 const (
 	OK         = exit.OK
 	Failure    = exit.Failure

@@ -91,7 +91,8 @@ func show(reply any) string {
 	return fmt.Sprint(reply)
 }
 
-// outcomeOfReply classifies a reply that the model has not predicted, by "Errors" in docs/redis.md.
+// outcomeOfReply classifies a reply that the model has not predicted, by "Errors" in
+// docs/reference/redis.md.
 func outcomeOfReply(reply any) dialog.Outcome {
 	switch codeOf(reply) {
 	case "", stoppedCode:

@@ -1,5 +1,5 @@
-// Package access is a model of users and permissions, written from docs/security.md. It shares no
-// code with package kv/auth.
+// Package access is a model of users and permissions, written from docs/operate/security.md. It
+// shares no code with package kv/auth.
 //
 // A List says what each client may do. A Timeline has the lists that an operator has requested, and
 // knows which of them each node may have enforced at any time. From that it derives whether a call

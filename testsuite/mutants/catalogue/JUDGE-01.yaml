@@ -1,7 +1,7 @@
 id: JUDGE-01
 title: the client sends a follower read as a stale read, and only Porcupine judges the run
 origin: own
-source: "docs/guarantees.md"
+source: "docs/reference/guarantees.md"
 directed:
   package: ./testsuite/run
   run: TestPorcupineAloneJudgesRuns

@@ -1,7 +1,7 @@
 id: JUDGE-02
 title: a put is acknowledged but lost if it follows a delete in the log, and only Porcupine judges the run
 origin: own
-source: "docs/guarantees.md"
+source: "docs/reference/guarantees.md"
 directed:
   package: ./testsuite/run
   run: TestPorcupineAloneJudgesRuns

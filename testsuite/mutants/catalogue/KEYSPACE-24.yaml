@@ -3,7 +3,7 @@
 id: KEYSPACE-24
 title: etcd's port rejects every request to a keyspace as unavailable
 origin: own
-source: "docs/etcd.md: every node serves a keyspace"
+source: "docs/reference/etcd-api.md: every node serves a keyspace"
 testbed: in-process
 oracles: [liveness]
 edits:

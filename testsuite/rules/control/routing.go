@@ -11,8 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// layout maps keys to partitions as docs/sharding.md specifies. Clients and nodes share package
-// hashing, so they would agree on a wrong mapping, and only stored data would be lost (RING-1).
+// layout maps keys to partitions as docs/concepts/sharding.md specifies. Clients and nodes share
+// package hashing, so they would agree on a wrong mapping, and only stored data would be lost
+// (RING-1).
 type layout struct {
 	seed, partitions uint64
 	keyTags          bool

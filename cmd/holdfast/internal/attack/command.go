@@ -39,7 +39,7 @@ func Command(streams *style.Streams) *cobra.Command {
 		Long: "Start the cluster that a YAML file describes, inject faults while clients run a workload, and check whether the\n" +
 			"clients saw what the server promises. Everything runs on this machine, and nothing needs root.\n\n" +
 			"The exit code is 0 for a pass, 10 for a violation, 11 if the run is unknown or inconclusive, 64 for a mistake in\n" +
-			"the file, and 1 if the test could not be run. See docs/attack.md.",
+			"the file, and 1 if the test could not be run. See docs/test-your-system/attack.md.",
 		Example: "  holdfast attack doctor\n  holdfast attack examples/attack/etcd-reads.yaml\n" +
 			"  holdfast attack myserver.yaml --for 2m --runs 10\n  holdfast attack myserver.yaml --within 1h --jobs 4 --keep-going",
 		Args: exit.Args(0, 1),
@@ -144,7 +144,7 @@ func (o *options) repeat(ctx context.Context, t *terminal, test attack.Test) err
 // explain gives an error its exit code and its next step (ATTACKCMD-1). It returns nil for nil.
 func explain(err error) error {
 	if _, invalid := errors.AsType[*attack.InvalidError](err); invalid {
-		return exit.With(exit.Usage, err, "docs/attack-file.md describes all settings")
+		return exit.With(exit.Usage, err, "docs/test-your-system/attack-file.md describes all settings")
 	}
 	switch {
 	case err == nil:

@@ -38,7 +38,7 @@ func maelstromCommand(streams *style.Streams) *cobra.Command {
 		Long: "Run copies of a program that exchanges JSON messages on standard input and output, as in Maelstrom and the\n" +
 			"Gossip Glomers exercises, and check a workload against them. The flags are those of `maelstrom test`.\n\n" +
 			"The exit code is 0 for a pass, 10 for a violation, 11 if the run is unknown or inconclusive, 12 if too few\n" +
-			"requests succeeded for --availability, and 1 if a node breaks the protocol. See docs/maelstrom.md.",
+			"requests succeeded for --availability, and 1 if a node breaks the protocol. See docs/test-your-system/maelstrom.md.",
 		Example: "  holdfast attack maelstrom -w echo --bin ./node --node-count 1 --time-limit 10\n" +
 			"  holdfast attack maelstrom -w lin-kv --bin ./node --concurrency 2n --rate 100 --nemesis partition,kill",
 		Args: cobra.ArbitraryArgs,
@@ -186,7 +186,7 @@ func (o *maelstromFlags) run(ctx context.Context, t *terminal) error {
 // flagMistake returns a usage error if err is a mistake in an option, and otherwise nil.
 func flagMistake(err error) error {
 	if mistake, ok := errors.AsType[*driver.SettingError](err); ok {
-		return exit.Usagef("docs/maelstrom.md describes all flags", "--%s: %v", mistake.Path[0], mistake)
+		return exit.Usagef("docs/test-your-system/maelstrom.md describes all flags", "--%s: %v", mistake.Path[0], mistake)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func TestWorkingFilesAreNeverReplacedByMistake(t *testing.T) {
 	require.Equal(t, before, contents(t, dir))
 }
 
-// CERTS-4: at each step of the CA rotation in docs/security.md, every directory accepts the
+// CERTS-4: at each step of the CA rotation in docs/operate/security.md, every directory accepts the
 // certificates of this step and of the step before. That includes names added along the way.
 func TestTheCARotatesWithoutAnOutage(t *testing.T) {
 	dir := cluster(t, time.Now())

@@ -11,7 +11,7 @@ const historyHelp = `Check a recorded history. By default, the check is for line
 atomically between its call and its return. For transactions, the same guarantee is called strict serializability.
 
 FILE is in Holdfast's JSON lines format, or is a history of Jepsen, Elle or Maelstrom (history.edn, history.txt,
-jepsen.log, or their directory). - is standard input. docs/history-format.md describes the formats.
+jepsen.log, or their directory). - is standard input. docs/test-your-system/history-format.md describes the formats.
 
 Models (--model) and their levels (--consistency; the default is strict-serializable, or linearizable):
   register   registers and transactions; also serializable, snapshot-isolation, read-committed, read-uncommitted

@@ -30,8 +30,8 @@ type input struct {
 	jepsen *jepsen.File
 }
 
-// readInput reads a history in any format that docs/history-format.md lists, whatever the file's
-// name. If the context ends first, it returns the context's error at once.
+// readInput reads a history in any format that docs/test-your-system/history-format.md lists,
+// whatever the file's name. If the context ends first, it returns the context's error at once.
 func readInput(ctx context.Context, streams *style.Streams, path string) (*input, error) {
 	// Opening or reading a pipe cannot be canceled. After the context has ended, the abandoned call
 	// stops at its next read.
@@ -89,7 +89,7 @@ func readHistory(ctx context.Context, streams *style.Streams, path string) (*his
 
 // unreadable adds the file's name and advice to an error in its content.
 func unreadable(path string, err error) error {
-	return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/history-format.md describes the format")
+	return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/test-your-system/history-format.md describes the format")
 }
 
 // readFile opens a history and passes it to the decoder, together with its first bytes (head).

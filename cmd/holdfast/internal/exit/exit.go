@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-// The exit codes (docs/cli.md).
+// The exit codes (docs/reference/cli.md).
 const (
 	// OK: done.
 	OK = 0

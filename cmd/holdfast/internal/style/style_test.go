@@ -45,7 +45,7 @@ func TestBytesAreShownSafelyAndKeptInJSON(t *testing.T) {
 
 // STYLE-3: readable text of any script is unchanged, text that would break the line or the terminal
 // is quoted, and quoted text is unambiguous. All texts are decoded again by the rule in
-// docs/cli.md.
+// docs/reference/cli.md.
 func TestOnlyWhatBreaksTheLineIsQuoted(t *testing.T) {
 	for _, text := range []string{
 		"می\u200cخواهم", "क्\u200dष", "👨\u200d👩\u200d👧", "🏴\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f", "10\u00a0000 €", "全角\u3000空白", "soft\u00adhyphen",
