@@ -241,19 +241,24 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 	requireNone(t, missing, "Write the current path.")
 }
 
-// Goal: the code in the guide to the Go client compiles and prints what the guide says. Method:
-// each Go block must be an excerpt of the client's examples, apart from indentation.
+// Goal: the Go code in the guides for developers compiles and prints what the guides say. Method:
+// each Go block in docs/develop must be an excerpt of the client's examples, apart from indentation.
 func TestDocsQuoteTheClientExamples(t *testing.T) {
-	guide, err := fs.ReadFile(moduleFiles, "docs/develop/go-client.md")
+	pages, err := fs.Glob(moduleFiles, "docs/develop/*.md")
 	require.NoError(t, err)
 	examples, err := fs.ReadFile(moduleFiles, "kv/client/example_test.go")
 	require.NoError(t, err)
 	unindent := func(code []byte) string { return strings.ReplaceAll(string(code), "\t", "") }
-	blocks := goBlock.FindAllSubmatch(guide, -1)
-	require.NotEmpty(t, blocks)
-	for _, block := range blocks {
-		require.True(t, strings.Contains(unindent(examples), unindent(block[1])), "not in kv/client/example_test.go:\n%s", block[1])
+	quoted := 0
+	for _, page := range pages {
+		guide, err := fs.ReadFile(moduleFiles, page)
+		require.NoError(t, err)
+		for _, block := range goBlock.FindAllSubmatch(guide, -1) {
+			require.True(t, strings.Contains(unindent(examples), unindent(block[1])), "%s: not in kv/client/example_test.go:\n%s", page, block[1])
+			quoted++
+		}
 	}
+	require.NotZero(t, quoted)
 }
 
 // Goal: the checks of the documentation can fail, and accept what is correct. Method: a small tree
