@@ -132,47 +132,28 @@ func apps(ctx context.Context, c *cluster, o Options, report func(Result)) error
 }
 
 // appRows returns the table of a command in appsOf: a row for each workload, and columns for each
-// store. The ratios are the reference's figure divided by the other store's.
+// store.
 func appRows(results []Result) [][]string {
 	stores := groupBy(results, Result.row)
-	reference := reference
-	if results[0].Measured != Apps {
-		reference = etcdPort
-	}
 	head := []string{"operations/s, unless stated"}
-	for _, store := range stores {
-		head = append(head, store.name)
-		if store.name != reference {
-			head = append(head, reference+" ÷ "+store.name)
+	for _, prefix := range []string{"", "server CPU µs, "} {
+		for _, store := range stores {
+			head = append(head, prefix+store.name)
 		}
-	}
-	for _, store := range stores {
-		head = append(head, "server CPU µs, "+store.name)
 	}
 	rows := [][]string{head}
 	for _, workload := range groupBy(results, func(r Result) string { return r.Workload }) {
 		a, _ := workload.results[0].app()
-		of := func(store string) []Result {
-			return slices.DeleteFunc(slices.Clone(workload.results), func(r Result) bool { return r.row() != store })
-		}
+		references := referencesIn(workload.results)
 		row := []string{a.label}
-		for _, store := range stores {
-			row = append(row, medianCell(values(of(store.name), a.figure)))
-			if store.name != reference {
-				row = append(row, medianCell(ratios(of(reference), of(store.name), a.figure)))
+		for _, figure := range []string{a.figure, serverMicros} {
+			c := column{value: figure, share: 0.5, ratio: true}
+			for _, store := range stores {
+				ofStore := slices.DeleteFunc(slices.Clone(workload.results), func(r Result) bool { return r.row() != store.name })
+				row = append(row, c.cell(ofStore, references))
 			}
-		}
-		for _, store := range stores {
-			row = append(row, medianCell(values(of(store.name), serverMicros)))
 		}
 		rows = append(rows, row)
 	}
 	return rows
-}
-
-func medianCell(sorted []float64) string {
-	if len(sorted) == 0 {
-		return "–"
-	}
-	return number(quantile(sorted, 0.5))
 }

@@ -36,8 +36,8 @@ func TestAppsTableHasRatiosWithinRounds(t *testing.T) {
 	}
 	results = append(results, Result{Round: "a", Store: reference, Measured: Apps, Workload: "expiry", Values: map[string]float64{lateMillis: 12}})
 	want := [][]string{
-		{"lock and unlock, 1 client", "200", "300", "2.00", "–", "–"},
-		{"delay of the latest of 50 expiries, ms", "12.0", "–", "–", "–", "–"},
+		{"lock and unlock, 1 client", "200", "100 ÷ 50.0 = 2.00", "–", "–"},
+		{"delay of the latest of 50 expiries, ms", "12.0", "–", "–", "–"},
 	}
 	if got := appRows(results)[1:]; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("the rows are %q, want %q", got, want)

@@ -23,8 +23,10 @@ func Regressions(results []Result) error {
 		of := func(store string) []Result {
 			return slices.DeleteFunc(slices.Clone(measurement.results), func(r Result) bool { return r.Store != store })
 		}
-		if found := ratios(of(reference), of(Baseline), serverMicros); len(found) >= minRounds && found[0] > maxCostRatio {
-			all = append(all, fmt.Errorf("%s: the servers take %s times the CPU time of the baseline", measurement.name, number(quantile(found, 0.5))))
+		found := comparisons(of(reference), of(Baseline), serverMicros)
+		if len(found) >= minRounds && found[0].ratio() > maxCostRatio {
+			median := number(quantile(found, 0.5).ratio())
+			all = append(all, fmt.Errorf("%s: the servers take %s times the CPU time of the baseline", measurement.name, median))
 		}
 	}
 	return errors.Join(all...)

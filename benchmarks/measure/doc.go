@@ -12,7 +12,7 @@
 // Contract, by number:
 //
 //	MEAS-1  In a round each store has its turn. Ratios are taken within one round; tables have the
-//	        median over rounds.
+//	        round with the median ratio, and both of its figures.
 //	MEAS-2  When Run returns, no server runs and no temporary file is left. If this process is
 //	        killed, the servers die with it.
 //	MEAS-3  A measurement in which an operation failed is an error, not a result. The exception is

@@ -111,7 +111,7 @@ func ReadResults(in io.Reader) ([]Result, error) {
 
 // quantile returns the smallest value that is not below the given share of all: for 0.5 the median,
 // the lower one if there are two.
-func quantile[T cmp.Ordered](sorted []T, share float64) T {
+func quantile[T any](sorted []T, share float64) T {
 	return sorted[max(0, int(math.Ceil(share*float64(len(sorted))))-1)]
 }
 
@@ -127,24 +127,24 @@ func values(results []Result, name string) []float64 {
 	return found
 }
 
-// ratios returns a figure divided by that of the reference in the same round with as many keys, for
-// all that have both, in ascending order.
-func ratios(results, references []Result, name string) []float64 {
-	type pair struct {
-		round string
-		keys  int
-	}
-	reference := map[pair]float64{}
-	for _, r := range references {
-		reference[pair{r.Round, r.Keys}] = r.Values[name]
-	}
-	var found []float64
-	for _, r := range results {
-		v, ok := r.Values[name]
-		if to := reference[pair{r.Round, r.Keys}]; ok && to > 0 {
-			found = append(found, v/to)
+// comparison is a figure of the reference and that of another store in the same round.
+type comparison struct{ reference, other float64 }
+
+func (c comparison) ratio() float64 { return c.reference / c.other }
+
+// comparisons pairs a figure of each result with that of the reference in the same round with as
+// many keys, for all that have both, in the ascending order of their ratios.
+func comparisons(references, others []Result, name string) []comparison {
+	var found []comparison
+	for _, other := range others {
+		for _, reference := range references {
+			c := comparison{reference.Values[name], other.Values[name]}
+			sameRound := reference.Round == other.Round && reference.Keys == other.Keys
+			if sameRound && c.reference > 0 && c.other > 0 {
+				found = append(found, c)
+			}
 		}
 	}
-	slices.Sort(found)
+	slices.SortFunc(found, func(a, b comparison) int { return cmp.Compare(a.ratio(), b.ratio()) })
 	return found
 }

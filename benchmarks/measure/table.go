@@ -23,7 +23,7 @@ type column struct {
 	value string
 	// share is the quantile to show; 0 asks for all values.
 	share float64
-	// ratio adds the ratio to the reference.
+	// ratio shows the figure of the reference divided by that of the store.
 	ratio bool
 }
 
@@ -115,11 +115,13 @@ func (c column) cell(results, references []Result) string {
 	if c.value == failedCalls {
 		return thousands(int(quantile(found, c.share)))
 	}
-	text := number(quantile(found, c.share))
-	if found := ratios(results, references, c.value); c.ratio && len(found) > 0 {
-		text += " ×" + number(quantile(found, c.share))
+	compared := comparisons(references, results, c.value)
+	if !c.ratio || len(compared) == 0 || results[0].Store == references[0].Store {
+		return number(quantile(found, c.share))
 	}
-	return text
+	// Both figures come from one round, so that the ratio follows from them.
+	round := quantile(compared, c.share)
+	return fmt.Sprintf("%s ÷ %s = %s", number(round.reference), number(round.other), number(round.ratio()))
 }
 
 // group is results that belong together, in the order in which their names appeared.
@@ -155,6 +157,15 @@ func Tables(results []Result) string {
 	return out.String()
 }
 
+// referencesIn returns the results that the others are compared with.
+func referencesIn(results []Result) []Result {
+	store := reference
+	if !slices.ContainsFunc(results, func(r Result) bool { return r.Store == reference }) {
+		store = etcdPort
+	}
+	return slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Store != store })
+}
+
 // storeRows returns a table with a row for each store.
 func storeRows(results []Result) [][]string {
 	columns := columnsOf[results[0].Measured]
@@ -162,7 +173,7 @@ func storeRows(results []Result) [][]string {
 	for _, c := range columns {
 		rows[0] = append(rows[0], c.head)
 	}
-	references := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Store != reference })
+	references := referencesIn(results)
 	for _, store := range groupBy(results, Result.row) {
 		row := []string{store.name}
 		for _, c := range columns {

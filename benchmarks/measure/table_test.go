@@ -48,7 +48,7 @@ func rate(round, store string, perSecond float64) Result {
 func TestRatiosAreTakenWithinOneRound(t *testing.T) {
 	etcd := []Result{rate("1", "etcd", 500), rate("2", "etcd", 5), rate("3", "etcd", 1)}
 	references := []Result{rate("1", reference, 1000), rate("2", reference, 10)}
-	if got := ratios(etcd, references, opsPerSecond); !reflect.DeepEqual(got, []float64{0.5, 0.5}) {
+	if got := comparisons(references, etcd, opsPerSecond); !reflect.DeepEqual(got, []comparison{{1000, 500}, {10, 5}}) {
 		t.Error(got)
 	}
 	if got := values(etcd, opsPerSecond); !reflect.DeepEqual(got, []float64{1, 5, 500}) {
@@ -71,13 +71,13 @@ func TestTablesShowMediansAndRatios(t *testing.T) {
 		grown(reference, 10, 50), grown(reference, 2000, 100), grown("etcd", 10, 100), grown("etcd", 2000, 1000),
 	})
 	for _, want := range []string{
-		"\nput, 64 clients, 100,000 keys, values of 256 B:\n\n|          | puts/s       |",
-		"\n| holdfast | 37,400 ×1.00 | –  ",
-		"\n| etcd     | 9,350 ×0.25  | –  ",
+		"\nput, 64 clients, 100,000 keys, values of 256 B:\n\n|          | puts/s                |",
+		"\n| holdfast | 37,400                | –  ",
+		"\n| etcd     | 37,400 ÷ 9,350 = 4.00 | –  ",
 		"\n| nats (not linearizable) | 12,300 | –  ",
-		"\n| holdfast | 300 ×1.00 | 900    | 0.38                     | 250 300 900 |",
-		"\n| holdfast, 10 keys    | 50.0 ×1.00  |",
-		"\n| etcd, 2,000 keys     | 1,000 ×10.0 |",
+		"\n| holdfast | 300       | 900    | 0.38                     | 250 300 900 |",
+		"\n| holdfast, 10 keys    | 50.0               |",
+		"\n| etcd, 2,000 keys     | 100 ÷ 1,000 = 0.10 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in:\n%s", want, got)
