@@ -37,6 +37,9 @@ func calmVariant(seed uint64) Variant {
 	v.Tuning.Etcd.SnapshotChunk = plan.Pick(s, 0, 5000, 32<<10)
 	v.ShortRedisTimeout = false
 	v.Tuning.MaxHeld, v.Tuning.Etcd.Memory, v.Tuning.PeerQueues = 0, 0, server.Tuning{}.PeerQueues
+	// A node rejects reads while their connection has more than this to deliver, and a single value
+	// on its way to a watch exceeds the sizes that are drawn.
+	v.Tuning.MaxBuffered = 0
 	return v
 }
 
