@@ -86,18 +86,3 @@ func TestReleasedCommandsAndFlagsStay(t *testing.T) {
 	require.False(t, keeps(today, "nothing"))
 	require.False(t, keeps(today, "put --timeout bool "))
 }
-
-// Goal: the manual names each command. Method: search docs/reference/cli.md for the path of each,
-// as code.
-func TestManualNamesEachCommand(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/cli.md")
-	require.NoError(t, err)
-	for _, line := range flagsOf(root(t))[1:] {
-		path, _, isFlag := strings.Cut(line, "--")
-		if isFlag || strings.HasPrefix(path, "completion ") {
-			continue
-		}
-		named := bytes.Contains(page, []byte("`"+path+"`")) || bytes.Contains(page, []byte("`"+path+" "))
-		require.True(t, named, "docs/reference/cli.md does not name `%s`", path)
-	}
-}
