@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// The examples run against a server in this process (startCluster). docs/develop/go-client.md
-// quotes them, and a test in internal/lint keeps the quotations up to date.
+// The examples run against a server in this process (startCluster). The guides in docs/develop
+// quote them, and a test in internal/lint keeps the quotations up to date.
 
 // This example is only compiled, because it needs a cluster at these addresses.
 func ExampleDial() {
@@ -158,6 +158,27 @@ func ExampleClient_List() {
 	// order/3
 	// order/2
 	// more: true
+}
+
+// Sell a seat unless 100 are sold. The commit fails if any key of the range has changed.
+func ExampleTx_List() {
+	ctx := context.Background()
+	c, stop := startCluster()
+	defer stop()
+
+	err := c.Txn(ctx, func(tx *client.Tx) error {
+		seats, err := tx.List(client.ListSpec{Prefix: []byte("seat/"), CountOnly: true})
+		if err != nil {
+			return err
+		}
+		if seats.Count >= 100 {
+			return errors.New("sold out")
+		}
+		tx.Put([]byte("seat/john"), nil)
+		return nil
+	})
+	fmt.Println(err)
+	// Output: <nil>
 }
 
 func ExampleClient_Scan() {

@@ -131,6 +131,10 @@ written under the lock: true
 watched: demo/report done
 `
 
+func TestThePageShowsWhatTheExamplesPrint(t *testing.T) {
+	require.Equal(t, tour, strings.ToLower(strings.Join(blocks(t, "text"), "")))
+}
+
 // Goal: every command on the page works as it is written. The examples also work in a secure
 // cluster, with a token whose grants cover only their keys.
 func TestTheCommandsOfThePageWork(t *testing.T) {
