@@ -17,13 +17,18 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// guideBlocks returns the blocks of commands in the first half of docs/etcd/move.md.
+// guideBlocks returns the commands of each console block in docs/etcd/move.md, without their output.
 func guideBlocks(t *testing.T) (blocks []string) {
 	page, err := os.ReadFile("../../docs/etcd/move.md")
 	require.NoError(t, err)
-	there, _, _ := strings.Cut(string(page), "## Back to etcd")
-	for _, m := range regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(there, -1) {
-		blocks = append(blocks, strings.TrimSpace(m[1]))
+	// A command follows a prompt, and continues after each line that ends with a backslash.
+	command := regexp.MustCompile(`(?m)^ *\$ ((?:.*\\\n)*.*)`)
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+		var commands []string
+		for _, m := range command.FindAllStringSubmatch(block[1], -1) {
+			commands = append(commands, m[1])
+		}
+		blocks = append(blocks, strings.Join(commands, "\n"))
 	}
 	return blocks
 }
@@ -68,15 +73,19 @@ export HOLDFAST_TIMEOUT=1m HOLDFAST_ELECTION_TIMEOUT=2s
 	script := func(blocks ...string) string { return prelude + local.Replace(strings.Join(blocks, "\n")) }
 
 	blocks := guideBlocks(t)
-	require.Len(t, blocks, 5)
-	certificates, server, settings, move, check := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	require.Len(t, blocks, 6)
+	certificates, server, settings, rehearsal, move, check := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5]
 	bash.must(script(certificates))
 	for id := 1; id <= 3; id++ {
 		own := strings.NewReplacer("--id 1", fmt.Sprint("--id ", id), "k8s=10.0.0.1", fmt.Sprint("k8s=10.0.0.", id))
 		startDaemon(t, dir, bash.with(script(fmt.Sprint("cd machine-", id), own.Replace(server)))...)
 	}
 	bash.await("OK: cluster", script(settings))
+	// The later steps need only the variables. The guide checks the cluster once.
+	settings, found := strings.CutSuffix(settings, "\nholdfast check cluster")
+	require.True(t, found)
 	bash.must(script(settings, "etcdctl --endpoints https://10.0.0.1:2379 put /registry/secrets/db hunter2"))
+	require.Contains(t, bash.must(script(settings, rehearsal)), "Dropped keyspace rehearsal with 1 key")
 	bash.must(script(settings, move))
 	require.Contains(t, bash.must(script(settings, check)), "/registry/secrets/db")
 
