@@ -275,18 +275,21 @@ func (b *observation) phase(out *GroupProgress, p *Partition, v *view) Phase {
 		return PhaseUnderReplicated
 	case !sameSet(out.Goal, p.Replicas):
 		return PhaseWaiting
-	case b.remains(p.Group, v):
-		return PhaseCleaning
 	case len(out.Behind) > 0:
 		return PhaseUnderReplicated
+	case b.remains(p.Group, v):
+		return PhaseCleaning
 	}
 	return PhaseOK
 }
 
 // remains reports whether a live node still has a removed replica of the group.
 func (b *observation) remains(group uint64, v *view) bool {
-	for _, x := range b.d.contacts {
-		if b.d.isDead(b.now, x) {
+	for o, x := range b.d.contacts {
+		// A node that has rejoined has lost the replicas in the last report of its previous store.
+		n := b.s.Node(o.node)
+		replaced := n != nil && n.Store != o.store
+		if replaced || b.d.isDead(b.now, x) {
 			continue
 		}
 		if r := x.report.of(group); r != nil && v.gone(r.Replica) {

@@ -62,6 +62,27 @@ func TestPhasesFollowAMovement(t *testing.T) {
 	require.Equal(t, PhaseUnknown, phase())
 }
 
+// Goal: the replicas of a lost disk need no cleaning, and cleaning does not hide a voter that is
+// behind. Method: node 3 reports a replica that has been removed, and then rejoins.
+func TestCleaningWaitsOnlyForStoresThatExist(t *testing.T) {
+	r := newRig(t, Cluster{Partitions: 1, Replicas: 2}, 1, 2, 3)
+	r.do(Drain(r.state(), 3, false))
+	r.put(1, 1, 1, 2)
+	r.holds(3, 1, 0, 1000)
+	leader := r.leads(1, 1, 2, 1, voters(1, 2))
+	r.report(1, 2, 3)
+	require.Equal(t, PhaseCleaning, r.progress(1).Phase)
+
+	leader.Members[1].CaughtUp = false
+	r.report(1)
+	require.Equal(t, PhaseUnderReplicated, r.progress(1).Phase)
+
+	r.leads(1, 1, 2, 1, voters(1, 2))
+	r.do(Join(r.state(), withStore(3, 301), true, Evidence{}))
+	r.report(1)
+	require.Equal(t, PhaseOK, r.progress(1).Phase)
+}
+
 // Goal: a group is swapping until its new voters are settled, even if it waits for further
 // replicas. The status relies on that to say how many nodes can fail.
 func TestUnsettledVotersAreSwapping(t *testing.T) {
