@@ -58,7 +58,11 @@ func (p *Placement) problems() []Problem {
 	if groups := p.groupNames(p.growing); groups != "" {
 		out = append(out, Problem{fmt.Sprintf("growing to %d replicas: %s", p.Replicas, groups), "wait: `holdfast cluster rebalance --watch`"})
 	}
-	add(placement.PhaseCreating, "not created yet: %s", "start all nodes of the new cluster with `holdfast server`")
+	const startAll = "start all nodes of the new cluster with `holdfast server`"
+	add(placement.PhaseCreating, "not created yet: %s", startAll)
+	if missing := p.unplaced(); missing > 0 && p.known() {
+		out = append(out, Problem{"not created yet: " + plural.Of(missing, "partition"), startAll})
+	}
 	add(placement.PhaseUnknown, "state unknown, the leader does not respond: %s", "`holdfast status` shows each node: restart the node that does not respond")
 	return out
 }

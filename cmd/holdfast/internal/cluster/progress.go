@@ -44,14 +44,13 @@ var phases = []string{
 // Progress sums up the placement.
 func (p *Placement) Progress() Progress {
 	out := Progress{Phases: map[string]int{}, LeftMS: p.LeftMS}
-	created, inPlace := 0, 0
+	inPlace := 0
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		if g.Metadata {
 			out.Metadata = g.Phase
 		} else {
 			out.Phases[g.Phase]++
-			created++
 		}
 		if p.inPlace(g) {
 			inPlace++
@@ -60,11 +59,23 @@ func (p *Placement) Progress() Progress {
 		out.BytesDone += g.BytesDone
 		out.BytesTotal += g.BytesTotal
 	}
-	if missing := int(p.Partitions) - created; missing > 0 {
+	if missing := p.unplaced(); missing > 0 {
 		out.Phases[placement.PhaseCreating.String()] += missing
 	}
 	out.AtRest = p.known() && inPlace == int(p.Partitions)+1
 	return out
+}
+
+// unplaced counts the partitions of a new cluster that are not in the table yet, and so are missing
+// from Groups.
+func (p *Placement) unplaced() int {
+	missing := int(p.Partitions)
+	for i := range p.Groups {
+		if !p.Groups[i].Metadata {
+			missing--
+		}
+	}
+	return missing
 }
 
 // inPlace reports whether a group is on its target nodes. A replica that lags or is briefly

@@ -160,3 +160,13 @@ func TestNoNodeIsSpareUntilAThirdVoterIsSettled(t *testing.T) {
 		require.True(t, status(0, phase, 1, 2, 3).Spare, phase)
 	}
 }
+
+// Goal: a script that waits for a new cluster does not continue before the partitions exist.
+func TestPartitionsThatAreNotInTheTableAreAProblem(t *testing.T) {
+	nodes := []uint64{1}
+	p := &Placement{
+		Driver: 1, Partitions: 16, Replicas: 1, Nodes: []PlacedNode{{Node: 1, State: stateUp}},
+		Groups: []PlacedGroup{{Metadata: true, Wanted: nodes, Holds: nodes, Leader: 1, Phase: phaseOK}},
+	}
+	require.Equal(t, []string{"not created yet: 16 partitions"}, summarize(p, nil).Problems)
+}
