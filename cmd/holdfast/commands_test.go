@@ -86,3 +86,16 @@ func TestReleasedCommandsAndFlagsStay(t *testing.T) {
 	require.False(t, keeps(today, "nothing"))
 	require.False(t, keeps(today, "put --timeout bool "))
 }
+
+// pflag shows the first words in backticks in the description of a flag as the name of its value,
+// so a description must not quote a command that way.
+func TestValuesOfFlagsHaveNamesOfOneWord(t *testing.T) {
+	for commands := []*cobra.Command{root(t)}; len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		commands = append(commands, c.Commands()...)
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			name, _ := pflag.UnquoteUsage(f)
+			require.NotContains(t, name, " ", "%s --%s", c.CommandPath(), f.Name)
+		})
+	}
+}

@@ -355,7 +355,7 @@ func TestDataThatWasSetAsideIsNamed(t *testing.T) {
 	require.NoError(t, datadir.WriteMark(osio.RealFS(), dir, datadir.Mark{Number: 1, Reason: "the log is damaged: here; keep the directory", Moving: true}))
 	code, out, _ := checkData(t, dir)
 	require.Equal(t, exit.Undecided, code, out)
-	require.Contains(t, out, "note: moving damaged data away was interrupted, and the next start completes it: the log is damaged: here")
+	require.Contains(t, out, "note: the data is marked as damaged, and the next start moves it away: the log is damaged: here")
 	openNode(t, dir, 1).close() // completes it
 	code, out, _ = checkData(t, dir)
 	require.Zero(t, code, out)

@@ -81,7 +81,7 @@ func (s *survey) checkMark() (moving bool) {
 	case m.Unreadable:
 		s.damage(oracleIdentity, "mark", setsAside, "%s: %s", path, m.Reason)
 	case m.Moving:
-		s.notes = append(s.notes, fmt.Sprintf("moving damaged data away was interrupted, and the next start completes it: %s", cause(m.Reason)))
+		s.notes = append(s.notes, fmt.Sprintf("the data is marked as damaged, and the next start moves it away: %s", cause(m.Reason)))
 	default:
 		s.rejoins = m.Reason
 	}

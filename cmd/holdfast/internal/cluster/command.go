@@ -81,7 +81,7 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 	show, node, member := showCommands{s}, nodeCommands{s}, memberCommands{s}
 	shows, rebalance := []*cobra.Command{show.status(), show.nodes(), show.partitions(), show.balance()}, show.rebalance()
 	for _, sub := range shows {
-		sub.Flags().BoolVar(&s.exitCode, "exit-code", false, "exit with 8 if `cluster status` reports problems")
+		sub.Flags().BoolVar(&s.exitCode, "exit-code", false, "exit with 8 if the status reports problems")
 		config.Argument(sub.Flags(), "exit-code")
 	}
 	shows = append(shows, rebalance)

@@ -36,7 +36,7 @@ func (s *commands) setCommand() *cobra.Command {
 		Long: "Set the quota of a keyspace, or how long it keeps its history. Both are off by default, and a setting that is not\n" +
 			"given stays as it is. The quota bounds SIZE and HISTORY of `holdfast keyspace list` together. Near its quota, a\n" +
 			"keyspace compacts its history, whatever --history says. At the quota, it rejects puts and new leases until there is\n" +
-			"room again. Without a quota, it compacts a history of more than 1 GiB.\n\n" +
+			"room again. Unless both settings are on, it compacts a history of more than 1 GiB.\n\n" +
 			"With --auth certificate, the default, every certificate of the CA in --etcd-tls-dir may use all keys. With --auth users,\n" +
 			"its common name or a password names a user, who needs a grant from `holdfast access user --keyspace`.",
 		Example: "  holdfast keyspace set pg --quota 8GiB --history 1h\n  holdfast keyspace set pg --quota off\n  holdfast keyspace set pg --auth users",

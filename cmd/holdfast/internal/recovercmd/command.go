@@ -142,7 +142,7 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&planFile, "plan", "", "file with the output of `holdfast recover plan`")
+	c.Flags().StringVar(&planFile, "plan", "", "file with the output of recover plan")
 	c.Flags().BoolVar(&accept, "accept-data-loss", false, "apply the plan, even though acknowledged writes may be lost")
 	config.Argument(c.Flags(), "plan", "accept-data-loss")
 	name.define(c)

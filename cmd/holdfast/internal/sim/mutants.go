@@ -70,7 +70,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	c.Flags().DurationVar(&o.For, "for", 0, "total time limit (0 = none); bugs that were not tried count as not found")
 	c.Flags().BoolVar(&o.ablate, "ablate", false, "determine which faults and oracles are needed to find each bug")
 	c.Flags().StringVar(&o.out, "out", "", "file for the results (Markdown)")
-	c.Flags().StringVar(&o.strategy, "strategy", string(explore.All), "strategy for choosing plans, see `sim hunt`")
+	c.Flags().StringVar(&o.strategy, "strategy", string(explore.All), "strategy for choosing plans, as in sim hunt")
 	workersFlag(c, &o.Workers)
 	return c
 }
