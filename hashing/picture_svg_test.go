@@ -75,13 +75,20 @@ func (p panel) bars(values []float64, shift float64, color string) {
 // roundUp returns the next multiple of a tick.
 func roundUp(value, tick float64) float64 { return math.Ceil(value/tick) * tick }
 
+// beginPicture writes the start of an SVG file, up to its white background.
+func beginPicture(b *strings.Builder, height int, title, description string) {
+	fmt.Fprintf(b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 880 %[1]d" width="880" height="%[1]d" font-family="system-ui, -apple-system, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="%[2]s" role="img" aria-labelledby="title desc">`+"\n", height, colorInk)
+	fmt.Fprintf(b, `<title id="title">%s</title>`+"\n", title)
+	fmt.Fprintf(b, `<desc id="desc">%s</desc>`+"\n", description)
+	fmt.Fprintf(b, `<rect width="880" height="%d" rx="8" fill="#ffffff"/>`+"\n", height)
+}
+
 // drawPicture draws the chart of docs/concepts/sharding.md.
 func drawPicture(ours, modulo, ring growth) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 880 760" width="880" height="760" font-family="system-ui, -apple-system, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="%s" role="img" aria-labelledby="title desc">`+"\n", colorInk)
-	b.WriteString(`<title id="title">Movement and balance of a cluster that grows from 1 to 16 nodes</title>` + "\n")
-	b.WriteString(`<desc id="desc">Above: replicas that are copied when a node joins. Holdfast copies the least possible, a ring alone about as many, placement by modulo nearly all. Below: the largest distance of a node from its fair share. Holdfast stays below one replica, a ring alone does not.</desc>` + "\n")
-	b.WriteString(`<rect width="880" height="760" rx="8" fill="#ffffff"/>` + "\n")
+	beginPicture(&b, 760, "Movement and balance of a cluster that grows from 1 to 16 nodes",
+		"Above: replicas that are copied when a node joins. Holdfast copies the least possible, a ring alone about as many, placement by modulo nearly all. "+
+			"Below: the largest distance of a node from its fair share. Holdfast stays below one replica, a ring alone does not.")
 
 	most := slices.Max(modulo.moved[1:])
 	move := panel{b: &b, left: 60, top: 70, width: 690, height: 270, tick: 100, most: roundUp(float64(most), 100)}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the chart of docs/concepts/sharding.md")
+var rewrite = flag.Bool("rewrite", false, "write the pictures of the manual")
 
 // The chart shows a cluster that grows from one node to sixteen.
 const (
@@ -109,12 +109,16 @@ func TestPictureOfBalanceAndMovementIsCurrent(t *testing.T) {
 	}
 	require.Greater(t, slices.Max(ring.deviation), 10.0)
 
-	const chart = "../docs/img/sharding-balance.svg"
-	want := drawPicture(mine, naive, ring)
+	requireCurrent(t, "../docs/img/sharding-balance.svg", drawPicture(mine, naive, ring))
+}
+
+// requireCurrent compares a file with its picture. With -rewrite it writes the file first.
+func requireCurrent(t *testing.T, file, picture string) {
+	t.Helper()
 	if *rewrite {
-		require.NoError(t, os.WriteFile(chart, []byte(want), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte(picture), 0o644))
 	}
-	have, err := os.ReadFile(chart)
+	have, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, want, string(have), "the chart is not current: run go test ./hashing -run Picture -rewrite, and look at it")
+	require.Equal(t, picture, string(have), "%s is not current: run go test ./hashing -run Picture -rewrite, and look at it", file)
 }
