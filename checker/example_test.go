@@ -129,3 +129,22 @@ func ExampleRead_Final() {
 	t.end()
 	// Output: PASS
 }
+
+// A put times out, so its outcome is unknown. The first read shows that the put has taken effect,
+// and the second read then returns the old value.
+func ExampleHistory_Get() {
+	t := &printer{}
+	h := checker.New(t)
+	h.Put("color", "red").Done(nil)
+	h.Put("color", "blue").Done(os.ErrDeadlineExceeded)
+	h.Get("color").Saw("blue", nil)
+	h.Get("color").Saw("red", nil)
+	t.end()
+	// Output:
+	// key "color": no order of these operations gives their answers
+	//   put "red"                ├──┤
+	//   put "blue", no response        ├──────────────┄
+	//   get = "blue"                      ├──┤
+	//   get = "red"                             ├──┤
+	// The strongest level that this history satisfies is serializable.
+}
