@@ -64,10 +64,12 @@ importers_of_changes() {
 }
 
 # changed_packages prints the packages with a changed file. Files in a directory without Go code,
-# such as test data, belong to the nearest package above it, unless that is the root.
+# such as test data, belong to the nearest package above it, unless that is the root. Pages
+# belong to no package, except those whose commands testsuite/tour runs.
 changed_packages() {
 	local file dir
 	while IFS= read -r file; do
+		case $file in docs/tour/* | docs/start/first-cluster.md) echo ./testsuite/tour ;; esac
 		[[ -n $file && $file != *.md ]] || continue
 		dir=./$file
 		dir=${dir%%/testdata/*}
