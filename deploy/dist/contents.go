@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/goreleaser/nfpm/v2/files"
 )
@@ -60,9 +62,8 @@ var linuxSources = []source{
 
 var sharedSources = []source{
 	{"LICENSE", file{archive: "LICENSE", rpm: "/usr/share/licenses/holdfast/LICENSE", kind: files.TypeRPMLicense}},
-	{"deploy/dist/files/copyright", file{deb: "/usr/share/doc/holdfast/copyright"}},
+	{"deploy/dist/files/copyright", file{deb: docDir + "/copyright"}},
 	{"kv/kvpb/storepb/holdfast.proto", everywhere("holdfast.proto", "/usr/share/holdfast/holdfast.proto")},
-	{"docs/start/install.md", everywhere("install.md", "/usr/share/doc/holdfast/install.md")},
 }
 
 // completions has the completion script of each shell.
@@ -87,9 +88,29 @@ func readSources(root string, sources []source) ([]file, error) {
 	return list, nil
 }
 
+// docDir is where the packages install documentation.
+const docDir = "/usr/share/doc/holdfast"
+
+// manualSources returns the pages and pictures of the manual. They keep their paths, so that the
+// links between them work, and so do the paths that messages and alerts name.
+func manualSources(root string) ([]source, error) {
+	var list []source
+	err := fs.WalkDir(os.DirFS(root), "docs", func(name string, _ fs.DirEntry, err error) error {
+		if slices.Contains([]string{".md", ".png", ".svg"}, path.Ext(name)) {
+			list = append(list, source{name, everywhere(name, path.Join(docDir, name))})
+		}
+		return err
+	})
+	return list, err
+}
+
 // sharedFiles returns the files that are the same for all platforms.
 func (b *builder) sharedFiles() ([]file, error) {
-	list, err := readSources(b.root, sharedSources)
+	manual, err := manualSources(b.root)
+	if err != nil {
+		return nil, err
+	}
+	list, err := readSources(b.root, slices.Concat(sharedSources, manual))
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +124,7 @@ func (b *builder) sharedFiles() ([]file, error) {
 	pages, err := b.manPages()
 	changelog := fmt.Appendf(nil, "holdfast (%s-%s) unstable; urgency=medium\n\n  * Package Holdfast %s.\n\n -- %s  %s\n",
 		b.release.packageVersion(), packageRevision, b.release.version, maintainer, b.release.time.Format("Mon, 02 Jan 2006 15:04:05 -0700"))
-	return append(append(list, pages...), file{deb: "/usr/share/doc/holdfast/changelog.Debian.gz", data: compress(changelog)}), err
+	return append(append(list, pages...), file{deb: docDir + "/changelog.Debian.gz", data: compress(changelog)}), err
 }
 
 func (b *builder) manPages() ([]file, error) {
@@ -126,13 +147,13 @@ func (b *builder) manPages() ([]file, error) {
 
 // platformFiles returns the program for a platform, and the other files that are specific to it.
 func (b *builder) platformFiles(p platform) ([]file, error) {
-	path, err := b.program(p)
+	built, err := b.program(p)
 	if err != nil {
 		return nil, err
 	}
 	program := everywhere("holdfast", "/usr/bin/holdfast")
 	program.executable = true
-	if program.data, err = os.ReadFile(path); err != nil {
+	if program.data, err = os.ReadFile(built); err != nil {
 		return nil, err
 	}
 	notices, err := b.notices(p)
@@ -140,7 +161,7 @@ func (b *builder) platformFiles(p platform) ([]file, error) {
 		return nil, err
 	}
 	list := []file{program, {
-		archive: "THIRD_PARTY_LICENSES", deb: "/usr/share/doc/holdfast/THIRD_PARTY_LICENSES",
+		archive: "THIRD_PARTY_LICENSES", deb: docDir + "/THIRD_PARTY_LICENSES",
 		rpm: "/usr/share/licenses/holdfast/THIRD_PARTY_LICENSES", data: notices,
 	}}
 	if p.os != "linux" {

@@ -104,7 +104,7 @@ func checkArchive(t *testing.T, tarball, program string) {
 	dir = filepath.Join(dir, strings.TrimSuffix(filepath.Base(tarball), ".tar.gz"))
 	run(t, "", nil, "cmp", program, dir+"/holdfast")
 	installed{t, dir + "/holdfast"}.succeed("--version")
-	for _, name := range []string{"LICENSE", "THIRD_PARTY_LICENSES", "systemd/holdfast.service", "man/man1/holdfast.1", "completions/_holdfast"} {
+	for _, name := range []string{"LICENSE", "THIRD_PARTY_LICENSES", "systemd/holdfast.service", "man/man1/holdfast.1", "completions/_holdfast", "docs/start/install.md"} {
 		require.FileExists(t, filepath.Join(dir, name))
 	}
 }
@@ -113,6 +113,9 @@ func checkDocumentation(t *testing.T, root string) {
 	require.Contains(t, run(t, "", nil, "gzip", "-dc", root+"/usr/share/man/man1/holdfast-server.1.gz"), "--peers")
 	for _, c := range completions {
 		require.Contains(t, readFile(t, root+c.deb), "__complete", c.shell)
+	}
+	for _, name := range []string{"docs/start/install.md", "docs/runbooks/disk-full.md", "docs/img/cluster.svg"} {
+		require.FileExists(t, filepath.Join(root, docDir, name))
 	}
 	notices := readFile(t, root+"/usr/share/doc/holdfast/THIRD_PARTY_LICENSES")
 	require.Regexp(t, `=== Go =+\n\nCopyright`, notices)

@@ -3,8 +3,11 @@ package main
 import (
 	"bytes"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	"github.com/goreleaser/nfpm/v2/deb"
@@ -38,7 +41,7 @@ func linuxPackage(format string, r release, p platform, contents []file, root st
 	if format == "rpm" {
 		packager, info.Depends = rpm.DefaultRPM, []string{"/usr/sbin/groupadd", "/usr/sbin/useradd"}
 		// rpm removes only the directories that a package lists.
-		for _, dir := range []string{"/etc/holdfast", "/usr/share/holdfast", "/usr/share/doc/holdfast", "/usr/share/licenses/holdfast"} {
+		for _, dir := range ownDirectories(contents) {
 			info.Contents = append(info.Contents, &files.Content{Destination: dir, Type: files.TypeDir})
 		}
 	}
@@ -46,6 +49,19 @@ func linuxPackage(format string, r release, p platform, contents []file, root st
 	name := packager.ConventionalFileName(nfpm.WithDefaults(info))
 	err = packager.Package(info, &out)
 	return name, out.Bytes(), err
+}
+
+// ownDirectories returns the directories of an rpm that no other package uses: those that are named
+// holdfast, and those below them.
+func ownDirectories(contents []file) []string {
+	var dirs []string
+	for _, f := range contents {
+		for dir := path.Dir(f.rpm); strings.Contains(dir, "/holdfast"); dir = path.Dir(dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
 }
 
 func packageInfo(r release, p platform, scripts string) *nfpm.Info {
