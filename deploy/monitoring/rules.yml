@@ -1,5 +1,6 @@
 # Alerts for Prometheus. Each says what to do; `holdfast cluster status` names the nodes and
-# partitions.
+# partitions. The annotation runbook is a page of the manual, which the packages install in
+# /usr/share/doc/holdfast.
 #
 # A scrape job named holdfast, or holdfast-NAME, has the nodes of one cluster:
 #
@@ -23,6 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} partitions have no leader"
+          runbook: docs/runbooks/majority-lost.md
           description: >-
             Reads and writes of their keys fail. Restart the nodes that hold their replicas:
             `holdfast cluster status` names both. A rollout stops until this is over.
@@ -33,6 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: no node drives the placement"
+          runbook: docs/runbooks/majority-lost.md
           description: >-
             The metadata group has no leader, or no node answers Prometheus. Partitions may still serve,
             but nothing is repaired, and no node can join or leave. Restart a majority of the nodes that
@@ -44,6 +47,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: the restore of {{ $value }} partitions has not finished"
+          runbook: docs/operate/restore.md
           description: >-
             These partitions reject all clients. If `holdfast backup restore` is not running any more,
             repeat it: it continues where it stopped.
@@ -54,6 +58,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} nodes are down"
+          runbook: docs/runbooks/node-down.md
           description: >-
             Restart them. If a machine is lost for good, add another node, then run
             `holdfast cluster remove ID --force`.
@@ -64,6 +69,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} partitions have too few replicas that are up to date"
+          runbook: docs/runbooks/node-down.md
           description: >-
             Another failure may make them unavailable. Restart the nodes that are down, or add one:
             `holdfast cluster status` says what is missing.
@@ -77,6 +83,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the disk is full, or will be within 4 hours"
+          runbook: docs/runbooks/disk-full.md
           description: >-
             A node that is short of space counts as failed. Free some, enlarge the disk, or add a node,
             which takes over a share of the data.
@@ -87,6 +94,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has less free disk space than its reserve"
+          runbook: docs/runbooks/disk-full.md
           description: >-
             It counts as failed: partitions reject writes that add data unless a majority of their nodes
             has room. Enlarge the disk, or add a node. `holdfast keyspace list` shows whether one
@@ -98,6 +106,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has damaged or unreadable data that is not being repaired"
+          runbook: docs/runbooks/damaged-data.md
           description: >-
             Take a backup, and check its disk. A damaged node has its data replaced once its partitions
             have a sound majority without it. `holdfast cluster status` shows what is missing.
@@ -108,6 +117,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: keyspace {{ $labels.keyspace }} has reached its quota"
+          runbook: docs/runbooks/disk-full.md
           description: >-
             Writes that add data fail. Raise the quota with `holdfast keyspace set NAME --quota SIZE`.
             Writes resume by themselves.
@@ -121,6 +131,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: keyspace {{ $labels.keyspace }} uses {{ $value | humanizePercentage }} of its quota"
+          runbook: docs/runbooks/disk-full.md
           description: >-
             Find out why it grows, or raise the quota with `holdfast keyspace set NAME --quota SIZE`.
 
@@ -130,6 +141,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: the import or restore of keyspace {{ $labels.keyspace }} has not finished"
+          runbook: docs/operate/restore.md
           description: >-
             The keyspace rejects all clients, and backups leave it out. If `holdfast import` or
             `holdfast backup restore` is not running any more, repeat it.
@@ -140,6 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses the clients of keyspace {{ $labels.keyspace }}"
+          runbook: docs/reference/etcd-api.md
           description: >-
             Its --etcd-listen may name the wrong keyspace. `holdfast cluster status` gives the reason.
             Correct the setting, or confirm it with --etcd-confirm NAME=PORT.
@@ -151,6 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: log commits take {{ $value | humanizeDuration }} (p99)"
+          runbook: docs/runbooks/overload.md
           description: >-
             Each write waits for one. Near the election timeout (200 ms) the node loses its leaderships.
             Look for other programs that use the disk, and for its errors in the kernel's log. If it is
@@ -162,6 +176,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is stalled by its {{ $labels.cause }}"
+          runbook: docs/runbooks/overload.md
           description: >-
             The node leads nothing, and cannot stand in for another one. Check its disk. If that does
             not recover, move its replicas with `holdfast cluster drain ID`.
@@ -172,6 +187,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is overloaded"
+          runbook: docs/runbooks/overload.md
           description: >-
             Requests wait for their turn, and fail if that takes too long. Send fewer of them, or add
             a node. `holdfast cluster status` says whether they are reads or writes.
@@ -184,6 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the requests end with an unknown outcome"
+          runbook: docs/runbooks/overload.md
           description: >-
             Leaders change, or lose their majority, while they write. Look for nodes that restart, slow
             disks and a network that drops packets: holdfast_peer_dropped_messages_total.
@@ -194,6 +211,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the certificate ends in {{ $value | humanizeDuration }}"
+          runbook: docs/operate/security.md
           description: >-
             Then no node and no client accepts this node any more. Put a new certificate into its
             --tls-dir; the node finds it there without a restart.
@@ -205,6 +223,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: everybody who reaches this node may read and delete all data"
+          runbook: docs/operate/security.md
           description: >-
             `holdfast certs create` makes certificates, and --tls-dir uses them. On a trusted network
             --insecure says that this is meant.

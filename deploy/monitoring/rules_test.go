@@ -39,6 +39,7 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 		require.Contains(t, []string{"critical", "warning"}, r.Labels["severity"], r.Alert)
 		require.NotEmpty(t, r.Annotations["summary"], r.Alert)
 		require.NotEmpty(t, r.Annotations["description"], r.Alert)
+		require.FileExists(t, "../../"+r.Annotations["runbook"], r.Alert)
 	}
 }
 
