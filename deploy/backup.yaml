@@ -11,7 +11,7 @@
 #   kubectl create secret generic holdfast-backup --from-file certs/user-backup
 #   sed 's/# tls: //' deploy/backup.yaml | kubectl apply -f -
 #
-# A keyspace with its own CA needs the certificate of an operator instead (docs/etcd/security.md).
+# A keyspace with its own CA needs the certificate of an operator instead (docs/reference/backups.md).
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -23,13 +23,10 @@
 #   kubectl create secret generic holdfast-node-1 --from-file certs/node-1     # ca.crt, tls.crt and tls.key; likewise 2 and 3
 #   sed 's/# tls: //' deploy/cluster.yaml | kubectl apply -f -
 #
-# To serve a keyspace to etcd's clients at https://holdfast-client:2379 (docs/reference/etcd-api.md), remove the marks "etcd:" as
+# To serve a keyspace to etcd's clients at https://holdfast-client:2379 (docs/etcd/keyspaces.md), remove the marks "etcd:" as
 # well. Without certificates, the port needs --insecure. Each further keyspace needs a port of its own.
 #
 #   sed 's/# tls: //; s/# etcd: //' deploy/cluster.yaml | kubectl apply -f -
-#
-# If you added nodes with a second StatefulSet, named more, as this file once advised, scale that one instead: its ids
-# continue those of this one.
 apiVersion: v1
 kind: Service
 metadata:

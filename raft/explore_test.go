@@ -132,8 +132,8 @@ func replicas(status string) string {
 	return regexp.MustCompile(`(?m)^ .*\n`).ReplaceAllString(status, "")
 }
 
-// Goal: larger searches. Method: as above; make explore runs them, raft/README.md has the
-// results.
+// Goal: larger searches. Method: as above; make explore runs them, and
+// docs/internals/explorer.md has the results.
 func TestExploreLarge(t *testing.T) {
 	if os.Getenv("HOLDFAST_EXPLORE") != "large" {
 		t.Skip("takes many minutes: make explore")

@@ -1,6 +1,6 @@
 // Package txn decides whether the transactions of a history satisfy an isolation level, from read
 // uncommitted to strict serializability. A single operation is a transaction of one.
-// docs/test-your-system/checking.md defines the levels.
+// docs/test-your-system/models.md defines the levels.
 //
 // The first step is the method of Elle (github.com/jepsen-io/elle), with Adya's names for
 // anomalies. Reads and versions give facts about the order of two transactions:

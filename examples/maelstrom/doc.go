@@ -7,5 +7,5 @@
 //	holdfast attack maelstrom -w broadcast --bin ./node --nemesis partition -- broadcast no-retry
 //
 // Without arguments, it takes the workload from the environment and has no bug.
-// docs/test-your-system/maelstrom.md lists the bugs.
+// docs/test-your-system/maelstrom-reference.md lists the bugs.
 package main

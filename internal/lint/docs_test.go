@@ -136,12 +136,20 @@ func (m manual) brokenLinks() []finding {
 	return out
 }
 
+// unlistedPages finds the pages below docs that no index links. An index is a README.md.
 func (m manual) unlistedPages() []finding {
+	listed := map[string]bool{}
+	for page := range m.pages {
+		if page == "README.md" || strings.HasPrefix(page, "docs/") && path.Base(page) == "README.md" {
+			for _, l := range m.links(page) {
+				listed[l.file] = true
+			}
+		}
+	}
 	var out []finding
-	listed := m.links("README.md")
 	for _, page := range slices.Sorted(maps.Keys(m.pages)) {
-		if strings.HasPrefix(page, "docs/") && !slices.ContainsFunc(listed, func(l link) bool { return l.file == page }) {
-			out = append(out, finding{page, "is not linked from README.md"})
+		if strings.HasPrefix(page, "docs/") && !listed[page] {
+			out = append(out, finding{page, "is in no index"})
 		}
 	}
 	return out
@@ -200,16 +208,17 @@ func TestDocsLinksResolve(t *testing.T) {
 	requireNone(t, loadManual(t, moduleFiles).brokenLinks(), "Update the link, or restore the file or heading.")
 }
 
-// Goal: a reader can find every page. Method: look for each page of docs among the README's links.
-func TestDocsPagesAreLinkedFromTheReadme(t *testing.T) {
-	requireNone(t, loadManual(t, moduleFiles).unlistedPages(), "Add the page to a table at the end of README.md.")
+// Goal: a reader can find every page. Method: look for each page of docs among the links of the
+// indexes.
+func TestDocsPagesAreInAnIndex(t *testing.T) {
+	requireNone(t, loadManual(t, moduleFiles).unlistedPages(), "Add the page to docs/README.md, or to the README.md of its folder.")
 }
 
 // Goal: the maps of the code follow the code when it moves. Method: look up every path that they
 // write in backticks.
 func TestDocsNameOnlyPathsThatExist(t *testing.T) {
 	m := loadManual(t, moduleFiles)
-	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference/glossary.md"} {
+	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/internals/glossary.md"} {
 		t.Run(page, func(t *testing.T) {
 			require.NotEmpty(t, m.pages[page])
 			requireNone(t, m.missingPaths(page), "Write the current path.")
@@ -217,9 +226,10 @@ func TestDocsNameOnlyPathsThatExist(t *testing.T) {
 	}
 }
 
-// Goal: comments, help texts and error messages send nobody to a page that has moved. Method: look
-// up every path of a page in the Go files, apart from this file, which invents some.
+// Goal: comments, help texts, error messages and alerts send nobody to a page that has moved.
+// Method: look up every path of a page in the sources, apart from this file, which invents some.
 func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
+	sources := []string{".go", ".proto", ".spec", ".yaml", ".yml", ".service", ".sh", ".js", ".html"}
 	var missing []finding
 	require.NoError(t, fs.WalkDir(moduleFiles, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -227,7 +237,7 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 			return err
 		case d.IsDir() && slices.Contains(notSources, d.Name()):
 			return fs.SkipDir
-		case d.IsDir() || path.Ext(name) != ".go" || name == "internal/lint/docs_test.go":
+		case d.IsDir() || !slices.Contains(sources, path.Ext(name)) || name == "internal/lint/docs_test.go":
 			return nil
 		}
 		content, err := fs.ReadFile(moduleFiles, name)
@@ -242,7 +252,8 @@ func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
 }
 
 // Goal: the Go code in the guides for developers compiles and prints what the guides say. Method:
-// each Go block in docs/develop must be an excerpt of the client's examples, apart from indentation.
+// each Go block in docs/develop must be an excerpt of the client's examples, apart from
+// indentation.
 func TestDocsQuoteTheClientExamples(t *testing.T) {
 	pages, err := fs.Glob(moduleFiles, "docs/develop/*.md")
 	require.NoError(t, err)

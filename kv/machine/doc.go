@@ -2,7 +2,7 @@
 // group. It applies committed log entries, returns their results, and writes their effects to a
 // storage engine in atomic batches. It is deterministic: it uses no clock, no randomness and no
 // setting that may differ between replicas. Time enters only through the log.
-// docs/reference/glossary.md defines the terms, and package feature lists the feature levels, such
+// docs/internals/glossary.md defines the terms, and package feature lists the feature levels, such
 // as LevelBounds.
 //
 // # Contract

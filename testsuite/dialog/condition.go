@@ -57,7 +57,7 @@ func (n Need) Contains(key string) bool { return key >= n.From && (n.To == "" ||
 
 func (n Need) isEmpty() bool { return !n.Contains(n.From) }
 
-// Growth is the class of a write on a disk that is nearly full (docs/runbooks/disk-full.md).
+// Growth is the class of a write on a disk that is nearly full (docs/reference/disk-space.md).
 type Growth uint8
 
 // The classes of writes, in ascending order.

@@ -17,7 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// guideBlocks returns the commands of each console block in docs/etcd/move.md, without their output.
+// guideBlocks returns the commands of each console block in docs/etcd/move.md, without their
+// output.
 func guideBlocks(t *testing.T) (blocks []string) {
 	page, err := os.ReadFile("../../docs/etcd/move.md")
 	require.NoError(t, err)

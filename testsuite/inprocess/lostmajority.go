@@ -28,8 +28,7 @@ const (
 )
 
 // lostMajority ends a run with the permanent loss of most nodes under load, and recovers a new
-// cluster from the disks of the others. It checks what "A lost majority" in docs/operate/nodes.md
-// guarantees.
+// cluster from the disks of the others. It checks what docs/runbooks/majority-lost.md promises.
 type lostMajority struct {
 	run    *Run
 	random *rand.Rand

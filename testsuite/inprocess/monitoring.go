@@ -20,7 +20,7 @@ import (
 )
 
 // OracleMonitoring requires that metrics, probes and the operators' read-only calls describe the
-// cluster as docs/operate/nodes.md says.
+// cluster as docs/reference/metrics.md says.
 const OracleMonitoring = "monitoring"
 
 // monitoring does what Prometheus, a service manager and the console do to a cluster. One goroutine

@@ -8,7 +8,7 @@ import (
 )
 
 // newRelocation stops a healed sharded cluster, and starts it with new addresses for some or all of
-// its nodes, as "Nodes" in docs/operate/nodes.md describes. Every partition must serve again,
+// its nodes, as docs/operate/nodes.md describes. Every partition must serve again,
 // although the routing table and the data directories have only the old addresses.
 func newRelocation(r *Run) *Activity {
 	s := r.Stream("relocation")

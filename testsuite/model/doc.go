@@ -1,8 +1,7 @@
 // Package model is a sequential model of the whole store. It executes the committed logs of all
 // partitions, predicts every response and every watch event, and checks real-time order. It follows
-// docs/reference/guarantees.md, docs/develop/transactions.md, docs/develop/watches.md and
-// docs/internals/formats.md, and shares only the decoder of commands with kv/machine. It does not
-// depend on the simulation.
+// docs/reference/guarantees.md and docs/internals/formats.md, and shares only the decoder of
+// commands with kv/machine. It does not depend on the simulation.
 //
 // # Contract
 //

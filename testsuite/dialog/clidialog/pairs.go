@@ -18,8 +18,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
 )
 
-// This file has the export and the import of Holdfast's own keys, as docs/operate/import.md
-// describes them.
+// This file has the export and the import of Holdfast's own keys, as
+// docs/reference/import-formats.md describes them.
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/dialog"
 )
 
-// This file has the rules of docs/reference/etcd-api.md for permissions, and those of
-// docs/runbooks/disk-full.md.
+// This file has the rules of docs/reference/security.md for permissions, and those of
+// docs/reference/disk-space.md.
 
 const (
 	// smallRequest is the size up to which a put to a small keyspace is a small write.

@@ -1,4 +1,4 @@
-// Package access is a model of users and permissions, written from docs/operate/security.md. It
+// Package access is a model of users and permissions, written from docs/reference/security.md. It
 // shares no code with package kv/auth.
 //
 // A List says what each client may do. A Timeline has the lists that an operator has requested, and

@@ -2,7 +2,7 @@
 id: LEVEL-07
 title: a new cluster stops one feature level below the highest
 origin: own
-source: "docs/operate/nodes.md: new clusters start at the highest level"
+source: "docs/operate/upgrades.md: new clusters start at the highest level"
 oracles: [liveness, recovery]
 quick: true
 specification:

@@ -1,7 +1,7 @@
 id: REACH-06
 title: the end of a move waits for the next report
 origin: own
-source: "docs/concepts/sharding.md"
+source: "docs/reference/problems.md"
 directed:
   package: ./testsuite/run
   run: TestMovesDoNotWaitForReports

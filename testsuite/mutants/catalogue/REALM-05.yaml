@@ -1,7 +1,7 @@
 id: REALM-05
 title: a password replaces a required client certificate
 origin: own
-source: "docs/etcd/security.md: --etcd-client-cert-auth"
+source: "docs/reference/security.md: --etcd-client-cert-auth"
 testbed: in-process
 oracles: [permissions]
 edits:

@@ -102,7 +102,7 @@ const (
 	// Without IDENTITY the owner of the data is unknown.
 	refusesIdentity = refuses + ": restore IDENTITY from a backup of this directory; or move the directory away and start the node with an empty one " +
 		"and --rejoin, which requires a majority of the other nodes"
-	byHand = "move the log and the engine away and start with --rejoin: see docs/operate/nodes.md"
+	byHand = "move the log and the engine away and start with --rejoin: see docs/runbooks/damaged-data.md"
 )
 
 // damage records a violation of one of the oracles below; next says what the next start does about

@@ -107,7 +107,7 @@ func TestDevServesRedisClientsAndTheConsole(t *testing.T) {
 	require.Equal(t, http.StatusOK, page.StatusCode)
 }
 
-// The commands of docs/operate/security.md, on a real cluster.
+// The commands of docs/operate/users.md, on a real cluster.
 func TestOperatorsGrantAndRevokePermissions(t *testing.T) {
 	p, token := startSecure(t), filepath.Join(t.TempDir(), "token")
 	p.input = "sesame\n"

@@ -29,7 +29,7 @@ func (s *commands) exportCommand() *cobra.Command {
 			"also has ttl_ms, and leased if it belongs to a lease. Data that is not UTF-8 is written as {\"base64\":\"...\"}. The keys\n" +
 			"of lock holders and waiters are left out, and so are the keyspaces of etcd's API. `holdfast import` reads the output.\n\n" +
 			"With --keyspace, write that keyspace as a file for `etcdutl snapshot restore`, with its revisions and leases. The file\n" +
-			"is built in TMPDIR. See docs/etcd/move.md.",
+			"is built in TMPDIR. See docs/etcd/go-back.md.",
 		Example: "  holdfast export > all.jsonl\n" +
 			"  holdfast export --prefix user | jq -r .key\n" +
 			"  holdfast export --keyspace k8s --from-backup /var/backups/holdfast > k8s.db",

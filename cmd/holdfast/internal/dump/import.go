@@ -32,7 +32,7 @@ func (s *commands) importCommand() *cobra.Command {
 			"before anything is written, a pipe is not. TTLs are applied, and the keys of locks are left out. An import can be\n" +
 			"repeated.\n\n" +
 			"With --keyspace, a snapshot or a dump of etcd fills a keyspace of etcd's API, and keeps its revisions, versions and\n" +
-			"leases. See docs/operate/import.md.",
+			"leases. See docs/reference/import-formats.md.",
 		Example: "  holdfast import all.jsonl\n" +
 			"  etcdctl get --prefix \"\" -w json | holdfast import -\n" +
 			"  holdfast import --keyspace k8s etcd.db\n" +
