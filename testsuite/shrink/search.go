@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -63,12 +64,13 @@ func SizeOf(p *plan.Plan) Size {
 }
 
 func (s Size) String() string {
-	text := fmt.Sprintf("%d operations, %d faults, %d clients, %d nodes", s.Operations, s.Faults, s.Clients, s.Nodes)
+	text := fmt.Sprintf("%s, %s, %s, %s",
+		plural.Of(s.Operations, "operation"), plural.Of(s.Faults, "fault"), plural.Of(s.Clients, "client"), plural.Of(s.Nodes, "node"))
 	if s.Spares > 0 {
-		text += fmt.Sprintf(" and %d spare ones", s.Spares)
+		text += " and " + plural.Of(s.Spares, "spare")
 	}
 	if s.Partitions > 0 {
-		text += fmt.Sprintf(", %d partitions", s.Partitions)
+		text += ", " + plural.Of(s.Partitions, "partition")
 	}
 	return text + fmt.Sprintf(", %v until healing", s.HealAt.Round(time.Millisecond))
 }
