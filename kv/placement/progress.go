@@ -286,10 +286,11 @@ func (b *observation) phase(out *GroupProgress, p *Partition, v *view) Phase {
 // remains reports whether a live node still has a removed replica of the group.
 func (b *observation) remains(group uint64, v *view) bool {
 	for o, x := range b.d.contacts {
-		// A node that has rejoined has lost the replicas in the last report of its previous store.
+		// The last report of a lost store, or of a node that was removed while it was down, never
+		// changes.
 		n := b.s.Node(o.node)
-		replaced := n != nil && n.Store != o.store
-		if replaced || b.d.isDead(b.now, x) {
+		retired := n != nil && (n.Store != o.store || n.State == Removed)
+		if retired || b.d.isDead(b.now, x) {
 			continue
 		}
 		if r := x.report.of(group); r != nil && v.gone(r.Replica) {

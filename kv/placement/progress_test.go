@@ -62,8 +62,9 @@ func TestPhasesFollowAMovement(t *testing.T) {
 	require.Equal(t, PhaseUnknown, phase())
 }
 
-// Goal: the replicas of a lost disk need no cleaning, and cleaning does not hide a voter that is
-// behind. Method: node 3 reports a replica that has been removed, and then rejoins.
+// Goal: the replicas of a lost disk or a removed node need no cleaning, and cleaning does not hide
+// a voter that is behind. Method: node 3 reports a replica that has been removed, and then rejoins.
+// Its next store reports one too, and the node is removed.
 func TestCleaningWaitsOnlyForStoresThatExist(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 1, Replicas: 2}, 1, 2, 3)
 	r.do(Drain(r.state(), 3, false))
@@ -80,6 +81,11 @@ func TestCleaningWaitsOnlyForStoresThatExist(t *testing.T) {
 	r.leads(1, 1, 2, 1, voters(1, 2))
 	r.do(Join(r.state(), withStore(3, 301), true, Evidence{}))
 	r.report(1)
+	require.Equal(t, PhaseOK, r.progress(1).Phase)
+
+	r.d.HandleReport(r.now, Report{Node: 3, Store: 301, Address: plain(3).Address, Replicas: r.says[3]})
+	require.Equal(t, PhaseCleaning, r.progress(1).Phase)
+	r.do(Remove(r.state(), 3, true, Evidence{Dead: true}))
 	require.Equal(t, PhaseOK, r.progress(1).Phase)
 }
 
