@@ -38,7 +38,7 @@ func writeReplay(w io.Writer, dir, mutant string) error {
 	text := fmt.Sprintf("Repeat this run:\n\n    holdfast sim replay %s\n", dir)
 	if mutant != "" {
 		text = fmt.Sprintf("This plan fails only with the planted bug %s. From the source tree, build a program with the bug and run the plan:\n\n"+
-			"    go run ./cmd/holdfast sim shrink --mutant %s --runs 0 %s\n\nWithout the bug it passes:\n\n    go run ./cmd/holdfast sim replay %s\n",
+			"    go run ./cmd/holdfast sim shrink --mutant %s --runs 0 %s\n\nWithout the bug it has no violation, but may be too small to pass:\n\n    go run ./cmd/holdfast sim replay %s\n",
 			mutant, mutant, filepath.Join(dir, "plan.json"), filepath.Join(dir, "plan.json"))
 	}
 	text += fmt.Sprintf("\nAs a test of the source tree:\n\n    cp %s testsuite/ && go test ./testsuite -run '^TestShrunk'\n", filepath.Join(dir, TestFile))

@@ -56,7 +56,7 @@ func faults(e *verdict.Evidence) string {
 	if len(kinds) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s took effect: %s", number(sum(kinds)), count(int64(len(kinds)), "kind"), list(kinds, shownKinds))
+	return fmt.Sprintf("%s took effect, of %s: %s", number(sum(kinds)), count(int64(len(kinds)), "kind"), list(kinds, shownKinds))
 }
 
 func limits(e *verdict.Evidence) string {

@@ -49,7 +49,7 @@ func TestEvidenceHasOneLineForEachTopic(t *testing.T) {
 	e := evidence()
 	require.Equal(t, `  operations     1,234 checked: 1,200 acknowledged, 30 failed, 4 with an unknown outcome
   Porcupine      4 of 5 keys decided
-  faults         9 of 2 kinds took effect: 7 split, 2 kill
+  faults         9 took effect, of 2 kinds: 7 split, 2 kill
   raft           5 leaders elected
   limits         1 of 2 were reached; not history
   specification  1 step of 1 kind checked`, Evidence(&e))

@@ -196,7 +196,7 @@ func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, 
 		}
 		streams.Data("%s: %s", s.Mutant.ID, s.Mutant.Title)
 		printShrunk(streams, s.Report.Shrunk, s.Dir)
-		streams.Talk("seed %d; %s CPU; without the bug the plan ends in %s", s.Report.Found.Seed, style.Duration(s.Report.ShrinkCPU), s.Clean)
+		streams.Talk("seed %d; %s CPU; result without the bug: %s", s.Report.Found.Seed, style.Duration(s.Report.ShrinkCPU), exit.Outcome(s.Clean))
 	}
 	list, err := mutants.ShrinkAll(c.Context(), m)
 	if err != nil {
