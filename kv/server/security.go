@@ -123,7 +123,7 @@ func (s *Server) newGate() *grpcio.Gate {
 // order in which a pause between them shortens the confirmation.
 func (s *Server) setConfirmed(c control.Confirmation) {
 	now := time.Now()
-	s.guard.SetConfirmed(now.Add(c.Until.Sub(s.host.Now())), c.Frozen)
+	s.guard.SetConfirmed(now.Add(c.Until.Sub(s.clock.Now())), c.Frozen)
 }
 
 // followLevel returns a function that tells any goroutine the feature level in the node's table.

@@ -65,8 +65,11 @@ type Server struct {
 	recovery *wal.Recovery
 	engine   env.Engine
 
-	loop  *osio.Loop
-	host  *timedHost
+	loop *osio.Loop
+	host *timedHost
+	// clock is the node's clock, to which its instants refer. Tuning may make it differ from that of
+	// host.
+	clock env.Clock
 	peers *peer.Transport
 	// addresses are the addresses of all nodes that were known at startup.
 	addresses map[env.NodeID]string
@@ -221,6 +224,7 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	}
 	cfg.FitReserve(s.space.reserve)
 	s.cfg.Tuning.adjust(&cfg, &deps)
+	s.clock = deps.Host
 	return node.New(cfg, deps)
 }
 
