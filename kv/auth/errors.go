@@ -49,9 +49,9 @@ func rejection(code kvpb.Reason, format string, args ...any) error {
 }
 
 // IsTemporary reports whether an error of this package means that the node could not decide, so
-// that the client should try again.
+// that the client should try again, or use another node.
 func IsTemporary(err error) bool {
-	return errors.Is(err, ErrNoList) || errors.Is(err, ErrUnconfirmed) || errors.Is(err, ErrBusy)
+	return errors.Is(err, ErrNoList) || errors.Is(err, ErrUnconfirmed) || errors.Is(err, ErrBusy) || errors.Is(err, errRemoved)
 }
 
 // ReasonOf classifies an error of this package that is not temporary.

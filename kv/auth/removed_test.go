@@ -19,6 +19,7 @@ func TestRemovedNodesServeNoUsers(t *testing.T) {
 		return err
 	}
 	require.ErrorIs(t, permit(secure.User, "app"), errRemoved)
+	require.True(t, IsTemporary(errRemoved), "other nodes may serve the user")
 	_, err := g.checkToken(secure.NewToken("mine"))
 	require.ErrorIs(t, err, errRemoved)
 	require.ErrorContains(t, permit(secure.Operator, "gone"), "revoked")

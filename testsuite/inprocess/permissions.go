@@ -42,7 +42,7 @@ type permissions struct {
 	tenants *tenants
 	// keyspace has the operator's clients of visitedKeyspace.
 	keyspace etcdEndpoints
-	// removals is set if the plan removes nodes. A removed node denies all users.
+	// removals is set if the plan removes nodes. A removed node never gets the newest list.
 	removals bool
 	// keys numbers the keys, and passwordLogins counts down the logins that may still be tried.
 	keys, passwordLogins atomic.Int64
@@ -199,7 +199,7 @@ func (p *permissions) judge(c *guardedCall, got admission) {
 	case got == undetermined:
 	case got == admitted && !mayAllow:
 		p.violate("allowed", "%v was allowed; the possible lists are %v", c, lists.Of(c.who))
-	case got != admitted && !mayDeny && !lockedOut && !p.removals:
+	case got != admitted && !mayDeny && !lockedOut:
 		p.violate("denied", "%v was denied; the possible lists are %v", c, lists.Of(c.who))
 	case mayAllow && mayDeny:
 		p.run.Count("calls while permissions changed", 1)
