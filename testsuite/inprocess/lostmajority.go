@@ -115,7 +115,11 @@ func (l *lostMajority) chooseSurvivors() (nodes []*Node) {
 	statuses := l.run.Cluster.Statuses()
 	for _, st := range statuses {
 		n := l.run.Cluster.Node(int(st.Node))
-		if !n.isDamaged() && st.Refused == "" && slices.ContainsFunc(st.Groups, func(g *kvpb.GroupStatus) bool { return g.Applied > 0 }) {
+		hasData := slices.ContainsFunc(st.Groups, func(g *kvpb.GroupStatus) bool { return g.Applied > 0 })
+		// A node that was removed during a restore has only a part of the backup, which no cluster
+		// may serve.
+		halfRestored := slices.ContainsFunc(st.Groups, (*kvpb.GroupStatus).GetRestoring)
+		if hasData && !halfRestored && !n.isDamaged() && st.Refused == "" {
 			nodes = append(nodes, n)
 		}
 	}
