@@ -343,7 +343,11 @@ func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 		}
 	}
 	_, err = a.withGoLease(s, ttl, func(*client.Lease) error {
-		ctx, cancel := context.WithTimeout(d.ctx, 4*a.config.RequestTimeout)
+		patience := 4 * a.config.RequestTimeout
+		if limits := d.plan.Limits; limits[limit.PagePairs]+limits[limit.PageBytes] > 0 {
+			patience *= 10 // A page may then hold a single key, and each page takes a round trip.
+		}
+		ctx, cancel := context.WithTimeout(d.ctx, patience)
 		defer cancel()
 		lock, err := a.client().TryLock(ctx, privateLock(s), client.LockOptions{TTL: ttl})
 		if err != nil {
