@@ -25,6 +25,9 @@ type Dialog struct {
 	Ballast []byte
 
 	followers []follower
+	// deniedAt is the revision at which the key of the last denied waiter was deleted. That happens
+	// while the permissions are being withdrawn, so a watch may still receive it.
+	deniedAt int64
 }
 
 // follower is a stream, or a call that waits, whose responses depend on later calls.
@@ -176,6 +179,7 @@ func (d *Dialog) Withdraw(ctx context.Context, withdraw func()) {
 	})
 	d.Count("calls that lost their permissions in dialogs", 1)
 	d.followers = slices.DeleteFunc(d.followers, func(f follower) bool { return f == kept })
+	d.deniedAt = d.Model.Revision() + 1
 	kept.abandon(ctx)
 }
 

@@ -193,6 +193,12 @@ func (s *watchStream) forbids(w *watch) bool {
 	return !s.condition.Permits(spanNeed(dialog.Read, w.req.Key, w.req.RangeEnd))
 }
 
+// followsWithdrawal reports whether an event that a forbidden watch receives is certain to be newer
+// than the loss of its permission.
+func (s *watchStream) followsWithdrawal(e *etcdpb.Event) bool {
+	return e.Kv.GetModRevision() != s.deniedAt
+}
+
 func (s *watchStream) ended() error {
 	_, err := s.inbox.Take()
 	return err
@@ -256,7 +262,7 @@ func (s *watchStream) receive(resp *etcdpb.WatchResponse) error {
 			return nil
 		}
 		return fmt.Errorf("the watch {%v} is at revision %d, and the history begins at %d", w.req, w.next, s.Model.FirstWatchable())
-	case len(resp.Events) > 0 && s.forbids(w):
+	case s.forbids(w) && slices.ContainsFunc(resp.Events, s.followsWithdrawal):
 		return fmt.Errorf("the watch {%v} has lost its permission", w.req)
 	case resp.Fragment && !w.req.Fragment, len(resp.Events) == 0 && !w.req.ProgressNotify:
 		return fmt.Errorf("the watch {%v} has not asked for that", w.req)

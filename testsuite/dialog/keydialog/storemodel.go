@@ -41,6 +41,9 @@ func (p *prediction) failIf(fails bool, code codes.Code) {
 
 const maxKey, maxValue = 4 << 10, 1 << 20
 
+// pageBytes is the size of keys and values at which a list over gRPC ends its page.
+const pageBytes = 2 << 20
+
 // key checks a key for which the call needs a permission.
 func (p *prediction) key(key []byte, needs dialog.Permission) string {
 	p.failIf(len(key) == 0 || len(key) > maxKey, codes.InvalidArgument)
@@ -245,7 +248,13 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 	if out.More {
 		keys = keys[:in.Limit]
 	}
+	size := 0
 	for i, key := range keys {
+		// Only the Go client has no pages, so the response says whether one has ended here.
+		if size >= pageBytes && i == len(got.GetEntries()) {
+			out.More = true
+			break
+		}
 		entry := &storepb.Entry{Key: []byte(key)}
 		if i < len(got.GetEntries()) && string(got.Entries[i].Key) == key {
 			entry.Version = p.version(key, got.Entries[i].Version, nil)
@@ -254,6 +263,7 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 			entry.Value = []byte(e.Value)
 		}
 		out.Entries, out.Count = append(out.Entries, entry), out.Count+1
+		size += len(entry.Key) + len(entry.Value)
 	}
 	return out
 }
