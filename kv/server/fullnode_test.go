@@ -42,7 +42,7 @@ func TestOneFullDiskIsOneFailedNode(t *testing.T) {
 			d.disks[1].SetCapacity(capacity)
 			for written := 0; written < reserve; written += 64 << 10 {
 				require.True(t, d.write(writeAPIs[d.random.IntN(3)], 64<<10))
-				require.Greater(t, capacity-d.disks[1].Used(), int64(reserve/8))
+				require.Greater(t, capacity-d.disks[1].Used(), int64(reserve/4))
 				time.Sleep(10 * time.Millisecond)
 			}
 			for _, api := range writeAPIs {
