@@ -343,11 +343,7 @@ func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 		}
 	}
 	_, err = a.withGoLease(s, ttl, func(*client.Lease) error {
-		patience := 4 * a.config.RequestTimeout
-		if limits := d.plan.Limits; limits[limit.PagePairs]+limits[limit.PageBytes] > 0 {
-			patience *= 10 // A page may then hold a single key, and each page takes a round trip.
-		}
-		ctx, cancel := context.WithTimeout(d.ctx, patience)
+		ctx, cancel := context.WithTimeout(d.ctx, 4*a.config.RequestTimeout+d.smallPagesTime())
 		defer cancel()
 		lock, err := a.client().TryLock(ctx, privateLock(s), client.LockOptions{TTL: ttl})
 		if err != nil {
@@ -357,6 +353,23 @@ func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 		return (&snapshotDriver{Run: d.Run}).take(ctx, s, a, &snapshots.Snapshot{Page: 100, Backup: true})
 	})
 	return err
+}
+
+// smallPagesTime returns the time that a backup needs for its round trips if the plan makes pages
+// small, and otherwise 0.
+func (d *tenantDriver) smallPagesTime() time.Duration {
+	// The driver reads a snapshot in pages, with a scan, and again for an incremental backup.
+	const passes = 3
+	const typicalPairBytes = 32
+	keys, pages := d.ledger.Keys(), 0
+	if pairs := d.plan.Limits[limit.PagePairs]; pairs > 0 {
+		pages = keys / pairs
+	}
+	if bytes := d.plan.Limits[limit.PageBytes]; bytes > 0 {
+		pages = max(pages, keys/max(1, bytes/typicalPairBytes))
+	}
+	meanRoundTrip := 2*d.plan.Network.DelayBase + d.plan.Network.DelayJitter
+	return time.Duration(passes*pages) * meanRoundTrip
 }
 
 // tasks are goroutines that must end after healing.
