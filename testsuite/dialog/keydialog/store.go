@@ -266,7 +266,7 @@ func (d *Dialog) Put(ctx context.Context, key string) {
 
 // Audit compares all keys with the model, which then knows all versions.
 func (d *Dialog) Audit(ctx context.Context) {
-	callStore(ctx, d, "Store.List", storepb.StoreClient.List, &storepb.ListRequest{Prefix: []byte(d.Prefix)}, (*prediction).list)
+	callStore(ctx, d, "Store.List", storepb.StoreClient.List, &storepb.ListRequest{Prefix: []byte(d.Prefix)}, (*prediction).listPage)
 	d.readBack(ctx, d.Keys.All())
 }
 
@@ -313,15 +313,15 @@ func (d *Dialog) mayOmitPrefix(prefix *[]byte, start, end []byte) {
 func (d *Dialog) list(ctx context.Context) {
 	in := draw(d, &storepb.ListRequest{})
 	d.mayOmitPrefix(&in.Prefix, in.Start, in.End)
-	name, send := "Go Store.List", d.listInGo
+	name, send, predict := "Go Store.List", d.listInGo, (*prediction).list
 	if d.OneIn(2) || d.Go == nil {
-		name, send = "KV.List", d.listInKV
+		name, send, predict = "KV.List", d.listInKV, (*prediction).listPage
 	}
 	if d.OneIn(2) || len(in.After) > 0 || len(d.predict(in).errors) > 0 {
-		callStore(ctx, d, "Store.List", storepb.StoreClient.List, in, (*prediction).list)
+		callStore(ctx, d, "Store.List", storepb.StoreClient.List, in, (*prediction).listPage)
 		return
 	}
-	call(ctx, d, name, in, (*prediction).list, func(ctx context.Context) (*storepb.ListResponse, result) { return send(ctx, in) })
+	call(ctx, d, name, in, predict, func(ctx context.Context) (*storepb.ListResponse, result) { return send(ctx, in) })
 }
 
 func (d *Dialog) deleteRange(ctx context.Context) {

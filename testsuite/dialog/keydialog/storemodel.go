@@ -228,6 +228,19 @@ func (p *prediction) span(needs dialog.Permission, prefix, start, end []byte) di
 	return span
 }
 
+// listPage predicts a list over gRPC, which ends with the pair that fills its page.
+func (p *prediction) listPage(in *storepb.ListRequest, got *storepb.ListResponse) *storepb.ListResponse {
+	out, size := p.list(in, got), 0
+	for i, entry := range out.Entries {
+		if size >= pageBytes {
+			return &storepb.ListResponse{Entries: out.Entries[:i], Count: uint64(i), More: true}
+		}
+		size += len(entry.Key) + len(entry.Value)
+	}
+	return out
+}
+
+// list predicts a list in the Go client, which has no pages.
 func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *storepb.ListResponse {
 	start, end := in.Start, in.End
 	switch after := string(in.After); {
@@ -248,13 +261,7 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 	if out.More {
 		keys = keys[:in.Limit]
 	}
-	size := 0
 	for i, key := range keys {
-		// Only the Go client has no pages, so the response says whether one has ended here.
-		if size >= pageBytes && i == len(got.GetEntries()) {
-			out.More = true
-			break
-		}
 		entry := &storepb.Entry{Key: []byte(key)}
 		if i < len(got.GetEntries()) && string(got.Entries[i].Key) == key {
 			entry.Version = p.version(key, got.Entries[i].Version, nil)
@@ -263,7 +270,6 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 			entry.Value = []byte(e.Value)
 		}
 		out.Entries, out.Count = append(out.Entries, entry), out.Count+1
-		size += len(entry.Key) + len(entry.Value)
 	}
 	return out
 }
