@@ -1,17 +1,22 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
 func (s storeClient) leaseExists(lease string) bool {
@@ -56,6 +61,48 @@ func testNothingIsLeftOfAStoreLeaseThatHasEnded(t *testing.T) {
 		report(lease)
 		require.Zero(t, s.count(""), name)
 		require.False(t, s.holds(guard), name)
+	}
+}
+
+// A client learns that its lease has ended, even if the cleanup takes longer than any of its calls,
+// and ends between two of them.
+func TestTheCleanupOfALeaseOutlivesItsCall(t *testing.T) {
+	inVirtualTime(t, testTheCleanupOfALeaseOutlivesItsCall)
+}
+
+func testTheCleanupOfALeaseOutlivesItsCall(t *testing.T) {
+	const syncTime = 100 * time.Millisecond
+	_, via := storeCluster(t, 1, func(cfg *Config) {
+		disk := memfs.NewDisk(1)
+		disk.AddHook(func(op memfs.Op, name string) error {
+			if op == memfs.OpSync && strings.Contains(name, "wal") {
+				time.Sleep(syncTime)
+			}
+			return nil
+		})
+		cfg.FS = storage.Files(disk.Mount())
+	})
+	s := via[1]
+	for name, learnsOfEnd := range map[string]func(ctx context.Context, lease string) bool{
+		"KeepAlive": func(ctx context.Context, lease string) bool {
+			return status.Code(errOf(s.KeepAlive(ctx, &storepb.KeepAliveRequest{Lease: lease}))) == codes.NotFound
+		},
+		"RevokeLease": func(ctx context.Context, lease string) bool {
+			return errOf(s.RevokeLease(ctx, &storepb.RevokeLeaseRequest{Lease: lease})) == nil
+		},
+	} {
+		lease := s.grant(hourMs)
+		must(s.revoke(lease))
+		// A cleanup takes two writes, one after the other.
+		call := func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*syncTime/2)
+			defer cancel()
+			return learnsOfEnd(ctx, lease)
+		}
+		time.Sleep(time.Second)
+		require.False(t, call(), name)
+		time.Sleep(time.Second)
+		require.True(t, call(), name)
 	}
 }
 

@@ -39,36 +39,79 @@ func (s *Service) endLease(ctx context.Context, c *client.Client, id uint64) (fo
 // ended is called for a lease that has lost its record or another part. It returns errNoLease once
 // nothing is left of the lease.
 func (x *Execution) ended(ctx context.Context, id uint64) error {
-	// A cleanup may write to every partition, and the holder keeps renewing until it has a response.
-	// If each renewal had its own cleanup, a slow cluster would never finish any of them.
-	own := &cleanup{done: make(chan struct{})}
-	for {
-		other, running := x.service.cleanups.LoadOrStore(id, own)
-		if !running {
-			break
-		}
-		select {
-		case <-other.(*cleanup).done:
-		case <-ctx.Done():
-			return interrupted(ctx.Err(), context.Cause(ctx))
-		}
-		if other.(*cleanup).err == nil {
-			return errNoLease
-		}
-	}
-	_, own.err = x.service.endLease(ctx, x.Client, id)
-	x.service.cleanups.Delete(id)
-	close(own.done)
-	if own.err != nil {
-		return notApplied(ctx, own.err)
+	if _, err := x.awaitCleanup(ctx, id); err != nil {
+		return notApplied(ctx, err)
 	}
 	return errNoLease
 }
 
-// cleanup is a call of endLease for a lease that has already ended. err is valid after done.
+const (
+	// endTimeout is how long the node tries to end a lease when no call waits for that.
+	endTimeout = 10 * time.Second
+	// maxDetachedCleanups bounds the cleanups that may outlive their calls.
+	maxDetachedCleanups = 256
+)
+
+// cleanup is a call of endLease for a lease that has already ended. It may write to every partition,
+// and the holder repeats its call until it has a response. On a slow cluster, no cleanup would ever
+// finish if each call had its own. So the calls share one, which outlives their deadlines.
 type cleanup struct {
-	done chan struct{}
-	err  error
+	// found and err are valid once done is closed.
+	done  chan struct{}
+	found bool
+	err   error
+	// reported is closed when a call has taken the result.
+	reported chan struct{}
+}
+
+// awaitCleanup starts or joins the cleanup of a lease, and waits for its result.
+func (x *Execution) awaitCleanup(ctx context.Context, id uint64) (found bool, err error) {
+	s := x.service
+	for {
+		entry, joined := s.cleanups.LoadOrStore(id, &cleanup{done: make(chan struct{}), reported: make(chan struct{})})
+		c := entry.(*cleanup)
+		if !joined {
+			s.running.Go(func() { s.runCleanup(ctx, x.Client, id, c) })
+		}
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+			return false, interrupted(ctx.Err(), context.Cause(ctx))
+		}
+		if s.cleanups.CompareAndDelete(id, c) {
+			close(c.reported)
+		}
+		if c.err == nil || !joined {
+			return c.found && !joined, c.err
+		}
+	}
+}
+
+// runCleanup executes a cleanup for the call with the context ctx.
+func (s *Service) runCleanup(ctx context.Context, own *client.Client, id uint64, c *cleanup) {
+	select {
+	case s.detachedCleanups <- struct{}{}:
+		defer func() { <-s.detachedCleanups }()
+		timeout := endTimeout
+		if deadline, ok := ctx.Deadline(); ok {
+			timeout += time.Until(deadline)
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(s.stopping, timeout)
+		defer cancel()
+	default:
+	}
+	c.found, c.err = s.endLease(ctx, own, id)
+	if c.err != nil && s.Stopping() {
+		c.err = ErrStopping
+	}
+	close(c.done)
+	// The holder may be between two calls, or its next call may go to another node.
+	select {
+	case <-c.reported:
+	case <-ctx.Done():
+		s.cleanups.CompareAndDelete(id, c)
+	}
 }
 
 // lateParts ends the parts that this node has added late in the life of a lease. Such a part starts
@@ -91,8 +134,6 @@ const (
 	lateSlack = 100 * time.Millisecond
 	// maxLateLeases bounds lateParts. The parts of further leases expire on their own.
 	maxLateLeases = 64 << 10
-	// lateTimeout bounds one attempt to end a lease.
-	lateTimeout = 10 * time.Second
 )
 
 // add notes that a part of a lease has just been given a whole TTL.
@@ -122,7 +163,7 @@ func (p *lateParts) check(id uint64) {
 		return
 	}
 	defer s.running.Done()
-	ctx, cancel := context.WithTimeout(s.stopping, lateTimeout)
+	ctx, cancel := context.WithTimeout(s.stopping, endTimeout)
 	defer cancel()
 	var record client.Result
 	c, err := s.coordination.open()

@@ -93,10 +93,14 @@ func (s *Service) GetLease(ctx context.Context, from Origin, id uint64) (ttl, re
 func (s *Service) RevokeLease(ctx context.Context, from Origin, id uint64) (found bool, err error) {
 	err = s.Execute(ctx, from, leaseCall(kvpb.RequestKind_WRITE), func(ctx context.Context, x *Execution) error {
 		_, err := x.findLease(ctx, id)
-		if err != nil && err != errLeaseRemains {
+		switch err {
+		case nil:
+			found, err = s.endLease(ctx, x.Client, id)
+		case errLeaseRemains:
+			found, err = x.awaitCleanup(ctx, id)
+		default:
 			return unlessEnded(err)
 		}
-		found, err = s.endLease(ctx, x.Client, id)
 		if err != nil {
 			return Errorf(Unknown, "the lease may be partly revoked, so repeat the call: %s", describe(err, context.Cause(ctx)))
 		}

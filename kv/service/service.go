@@ -53,8 +53,10 @@ type Service struct {
 	late                           lateParts
 	isolation                      isolation
 	problems
-	// cleanups maps the IDs of ended leases to the *cleanup in progress.
-	cleanups sync.Map
+	// cleanups maps the IDs of ended leases to their *cleanup, until its result has been reported.
+	// detachedCleanups has one element for each cleanup that may outlive its call.
+	cleanups         sync.Map
+	detachedCleanups chan struct{}
 
 	// stopping ends the calls that wait, and closed ends all work.
 	stopping, closed context.Context
@@ -72,7 +74,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, lists: make(chan struct{}, maxLists), rangeDeletes: make(chan struct{}, maxRangeDeletes),
-		lockCalls: make(chan struct{}, maxLockCalls),
+		lockCalls: make(chan struct{}, maxLockCalls), detachedCleanups: make(chan struct{}, maxDetachedCleanups),
 	}
 	s.data.cfg, s.coordination.cfg = cfg.Client, cfg.Client
 	s.data.cfg.MaxQueued = maxQueued

@@ -6,6 +6,10 @@ testbed: in-process
 oracles: [liveness]
 edits:
   - package: kv/service
-    func: Execution.ended
-    old: '!running'
-    new: '!running || true'
+    func: Execution.awaitCleanup
+    old: 'c := entry.(*cleanup)'
+    new: 'c, joined := &cleanup{done: make(chan struct{}), reported: make(chan struct{})}, entry == nil'
+  - package: kv/service
+    func: Service.runCleanup
+    old: 'case s.detachedCleanups <- struct{}{}:'
+    new: 'case chan struct{}(nil) <- struct{}{}:'
