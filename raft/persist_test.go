@@ -142,6 +142,7 @@ func TestOnlyALeaderAllowsForTwoSlowWrites(t *testing.T) {
 	s.mustPropose(1)
 	s.out()
 	s.SetWriteLatency((diskStallTimeouts - 1) * testElection)
+	s.SetWriteLatency(1) // A quick write between the two must not hide the first.
 	for until := s.now + (diskStallTimeouts+2)*testElection; s.now < until; {
 		s.tick()
 		for _, m := range of(s.out().Messages, MsgHeartbeat) {

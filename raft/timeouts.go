@@ -27,7 +27,12 @@ const (
 // SetWriteLatency tells the core how long a write of the log currently takes. Elections and
 // leadership transfers then allow for slow disks from their first attempt, instead of backing off
 // until they succeed. It may move the Deadline.
-func (r *Raft) SetWriteLatency(latency time.Duration) { r.writeLatency = latency }
+func (r *Raft) SetWriteLatency(latency time.Duration) {
+	r.writeLatency = latency
+	if latency > r.slowestWrite || len(r.log.writes) == 0 {
+		r.slowestWrite = latency
+	}
+}
 
 // ResponseTimeout returns how long a leader allows for a leadership transfer, or for a learner to
 // acknowledge an entry. It is the ElectionTimeout unless the disk or the network is slow.

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: raft
     func: Raft.persistTimeout
-    old: 'max(limit, 2*r.writeLatency)'
+    old: 'max(limit, writesPerPersist*r.slowestWrite)'
     new: 'limit'
