@@ -194,7 +194,7 @@ func (b *observation) groupProgress(group uint64) GroupProgress {
 		switch {
 		case b.leaderless(group):
 			out.Phase = PhaseUnavailable
-		case p.Epoch == 1 && b.d.views[group] == nil:
+		case p.Epoch == 1 && !b.hadLeader(group):
 			out.Phase = PhaseCreating
 		default:
 			out.Phase = PhaseUnknown
@@ -220,6 +220,17 @@ func (b *observation) groupProgress(group uint64) GroupProgress {
 	b.countCopies(&out, p, v)
 	out.Phase = b.phase(&out, p, v)
 	return out
+}
+
+// hadLeader reports whether a group is known to have had a leader. A new driver has not seen the
+// earlier leaders, but only a leader can have committed an entry that a replica has applied.
+func (b *observation) hadLeader(group uint64) bool {
+	for _, x := range b.d.contacts {
+		if r := x.report.of(group); r != nil && r.Index > 0 {
+			return true
+		}
+	}
+	return b.d.views[group] != nil
 }
 
 // countCopies counts the nodes of the target and of the goal that have no voter. Target nodes may

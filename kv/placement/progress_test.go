@@ -62,6 +62,20 @@ func TestPhasesFollowAMovement(t *testing.T) {
 	require.Equal(t, PhaseUnknown, phase())
 }
 
+// Goal: a new driver does not take a partition that has lost its leader for one that is being
+// created. Method: its only reachable replica has applied an entry.
+func TestAPartitionWithEntriesIsNotBeingCreated(t *testing.T) {
+	r := newRig(t, Cluster{Partitions: 1, Replicas: 2}, 1, 2, 3)
+	r.put(1, 1, 1, 2)
+	r.holds(2, 1, 0, 0)
+	r.report(2, 3)
+	require.Equal(t, PhaseCreating, r.progress(1).Phase)
+
+	r.says[2][0].Index = 1
+	r.report(2, 3)
+	require.Equal(t, PhaseUnknown, r.progress(1).Phase)
+}
+
 // Goal: the replicas of a lost disk or a removed node need no cleaning, and cleaning does not hide
 // a voter that is behind. Method: node 3 reports a replica that has been removed, and then rejoins.
 // Its next store reports one too, and the node is removed.
