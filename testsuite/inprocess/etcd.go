@@ -52,6 +52,9 @@ type etcdClients struct {
 	node      *Node
 	sizes     *rand.Rand
 	sentLarge bool
+	// sticky makes the calls go to the node with the index preferred, until that does not respond.
+	sticky    bool
+	preferred int
 }
 
 // etcdWorld is a state of the keyspace, with the writes that may still be applied to it.
@@ -112,6 +115,8 @@ func (e *etcdClients) begin(ctx context.Context) error {
 
 // awaitService repeats begin until it succeeds.
 func (e *etcdClients) awaitService(ctx context.Context) (err error) {
+	e.sticky = true
+	defer func() { e.sticky = false }()
 	e.connected(ctx, func() {
 		err = e.begin(ctx)
 		for err != nil && sleep.For(ctx, 100*time.Millisecond) {
@@ -144,11 +149,15 @@ func (e *etcdClients) send(ctx context.Context, m etcdtest.Method, req, resp pro
 	ctx, cancel := context.WithTimeout(ctx, plan.Pick(e.random, e.run.Plan.Settings.OperationTimeout, 10*time.Second))
 	defer cancel()
 	at := e.random.IntN(len(e.clients))
+	if e.sticky {
+		at = e.preferred
+	}
 	e.node = e.run.Cluster.Nodes[at]
 	c := e.clients[at]
 	c.JSON = e.random.IntN(2) == 0
 	// Most failures to connect would otherwise leave a write in doubt.
 	if c.Call(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("absent")}, &etcdpb.Empty{}) != nil {
+		e.preferred = (at + 1) % len(e.clients)
 		return status.Error(codes.Unavailable, etcddialog.NoLeader)
 	}
 	err := c.Call(ctx, m, req, resp)
@@ -244,6 +253,8 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 		for i := 0; i < etcdCallsAfterHealing && more.Err() == nil; i++ {
 			e.call(ctx, e.draw())
 		}
+		// A node that is no member takes seconds to fail a call, so random nodes could use up the time.
+		e.sticky = true
 		last := etcddialog.Request{Command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
 		read := etcddialog.Request{Query: &etcdpb.Query{Page: allEtcdKeys()}}
 		for done := false; !done && sleep.For(ctx, 100*time.Millisecond); {
