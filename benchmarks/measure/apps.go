@@ -38,6 +38,10 @@ type app struct {
 
 type appFunc func(ctx context.Context, r *appRun) (map[string]float64, error)
 
+// longestQueue is a workload that runs only if --workloads selects it. On a small machine, etcd
+// times out or loses its leader with so many waiters.
+const longestQueue = "waiters-10000"
+
 // appsOf has the workloads of the commands that print a row for each workload.
 var appsOf = map[string][]app{Apps: allApps, Kube: kubeApps, APIServer: apiServerApps}
 
@@ -63,7 +67,7 @@ var allApps = []app{
 	{"large", "puts of 64 KiB, 16 clients", opsPerSecond, largePuts},
 	{"waiters-100", "one lock with 100 waiters, ms per waiter", waiterMillis, waiting(100)},
 	{"waiters-1000", "one lock with 1,000 waiters, ms per waiter", waiterMillis, waiting(1000)},
-	{"waiters-10000", "one lock with 10,000 waiters, ms per waiter", waiterMillis, waiting(10_000)},
+	{longestQueue, "one lock with 10,000 waiters, ms per waiter", waiterMillis, waiting(10_000)},
 }
 
 // selects reports whether a word of --workloads selects the workload: its name does, and so does
@@ -119,6 +123,9 @@ func apps(ctx context.Context, c *cluster, o Options, report func(Result)) error
 	}
 	defer func() { r.apiServer.stop() }()
 	for _, a := range appsOf[o.Command] {
+		if len(o.Workloads) == 0 && a.name == longestQueue {
+			continue
+		}
 		if len(o.Workloads) > 0 && !slices.ContainsFunc(o.Workloads, a.selects) {
 			continue
 		}
