@@ -17,8 +17,8 @@ func (r *Raft) diskHangs() bool {
 	return r.unfit || len(h) > 0 && r.now-h[0].at > r.persistTimeout()
 }
 
-// writesPerPersist is the number of successive writes for which a Persist can wait: one in progress,
-// two that the log needs for its own upkeep, and its own.
+// writesPerPersist is the number of successive writes for which a Persist can wait: one in
+// progress, two that the log needs for its upkeep, and the write of the Persist itself.
 const writesPerPersist = 4
 
 // persistTimeout returns how long a Persist may be outstanding. Several writes that each finish in

@@ -52,7 +52,7 @@ const (
 	maxDetachedCleanups = 256
 )
 
-// cleanup is a call of endLease for a lease that has already ended. It may write to every partition,
+// cleanup is a call of endLease for a lease that has already ended. It may write to all partitions,
 // and the holder repeats its call until it has a response. On a slow cluster, no cleanup would ever
 // finish if each call had its own. So the calls share one, which outlives their deadlines.
 type cleanup struct {
