@@ -56,7 +56,14 @@ func newPager(b *backend, c *cutter, lane *rangeLane) pager {
 }
 
 // read queues a request for its first page.
-func (p *pager) read(q *request, c *cut) { p.enqueue(&rangePage{request: q, cut: c}) }
+func (p *pager) read(q *request, c *cut) {
+	// A cut can take two round trips however idle the node is, which may exceed the default timeout.
+	// That timeout is meant for queues, so it starts again.
+	if q.req.TimeoutMs == 0 {
+		q.deadline = p.Host.Now().Add(defaultTimeout)
+	}
+	p.enqueue(&rangePage{request: q, cut: c})
+}
 
 // readKept queues a request for a later page.
 func (p *pager) readKept(q *request) {
