@@ -17,18 +17,16 @@ func (r *Raft) diskHangs() bool {
 	return r.unfit || len(h) > 0 && r.now-h[0].at > r.persistTimeout()
 }
 
-// writesPerPersist is the number of successive writes for which a Persist can wait: one in
-// progress, two that the log needs for its upkeep, and the write of the Persist itself.
-const writesPerPersist = 4
-
-// persistTimeout returns how long a Persist may be outstanding. Several writes that each finish in
-// time are no reason to end a leadership, but a replica that is so far behind does not seek one.
+// persistTimeout returns how long a Persist may be outstanding. It can wait for a write in progress
+// before its own begins. Two writes that each finish in time are no reason to end a leadership, but
+// a replica that is so far behind does not seek one. The slowest write counts, because a quick job
+// of the log may come between the two.
 func (r *Raft) persistTimeout() time.Duration {
 	limit := diskStallTimeouts * r.cfg.ElectionTimeout
 	if r.role != Leader || r.writeLatency > limit {
 		return limit
 	}
-	return max(limit, writesPerPersist*r.slowestWrite)
+	return max(limit, 2*r.slowestWrite)
 }
 
 // SetUnfit tells the core that its shell cannot do a leader's work though the disk is fine, for

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: raft
     func: Raft.persistTimeout
-    old: 'max(limit, writesPerPersist*r.slowestWrite)'
+    old: 'max(limit, 2*r.slowestWrite)'
     new: 'limit'
