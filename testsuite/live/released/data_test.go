@@ -24,13 +24,14 @@ const (
 	secondRelease = "ec1f492"
 	thirdRelease  = "edcdb9d7"
 	fourthRelease = "c365d486"
-	newestRelease = "e9417378"
+	fifthRelease  = "e9417378"
+	newestRelease = "18c535b9"
 )
 
 // newestLevel is the highest feature level of the newest release.
-const newestLevel = 9
+const newestLevel = 10
 
-var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, newestRelease}
+var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, newestRelease}
 
 // setsForSize returns the sets of the newest release, and from the full size on those of all.
 func setsForSize() []set {
@@ -74,6 +75,8 @@ var (
 		{commit: thirdRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 		{commit: fourthRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
 		{commit: fourthRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
+		{commit: fifthRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
+		{commit: fifthRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 		shardedSet,
 		{commit: newestRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 	}
@@ -96,6 +99,10 @@ func (s set) hasKeyspaces() bool { return s.hasFullBackups() && s.commit != thir
 // hasTenant reports whether the set and its backups have a keyspace with a quota and a retention
 // time, and with users of its own if the set is secure. These need feature level 9.
 func (s set) hasTenant() bool { return s.hasKeyspaces() && s.commit != fourthRelease }
+
+// hasReplacement reports whether the set and its backups have a keyspace whose contents were
+// replaced while it served, which needs feature level 10.
+func (s set) hasReplacement() bool { return s.hasTenant() && s.commit != fifthRelease }
 
 // entry is what a key has.
 type entry struct {

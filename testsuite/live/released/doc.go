@@ -8,7 +8,8 @@
 // backups have TTLs and users, and an insecure set has a lease and a lock of the gRPC service
 // Store. From c365d486 on a set has two keyspaces, each with a history and a lease. From e9417378
 // on it has a third one with a quota and a retention time, and with users if the set is secure.
-// Such a file is never changed; a release adds its own with TestRecordRelease.
+// From 18c535b9 on it has a fourth one, whose contents an import has replaced. Such a file is
+// never changed; a release adds its own with TestRecordRelease.
 //
 // The released programs themselves are built from the repository's history, so the upgrade runs
 // only where those commits exist and HOLDFAST_RELEASED is set (make upgrade).

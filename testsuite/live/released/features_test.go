@@ -137,6 +137,9 @@ func TestReleasedBackupsAreRestored(t *testing.T) {
 			if s.hasTenant() {
 				requireTenant(ctx, t, c)
 			}
+			if s.hasReplacement() {
+				requireReplacement(ctx, t, c)
+			}
 			checked, err := live.Exec(ctx, "", binary, "check", "backup", c.path("backups"))
 			require.NoError(t, err)
 			require.Zero(t, checked.Code, checked)

@@ -42,6 +42,9 @@ func (s set) keyspacePorts(t *testing.T, dir string) keyspacePorts {
 	if s.hasTenant() {
 		ports[tenant] = unrecordedAddress(t, dir)
 	}
+	if s.hasReplacement() {
+		ports[replaced] = unrecordedAddress(t, dir)
+	}
 	return ports
 }
 
@@ -89,7 +92,7 @@ type keyspace struct {
 // insecure cluster.
 func (p keyspacePorts) each(ctx context.Context, t *testing.T, tlsDir string, fn func(keyspace)) {
 	for name := range p {
-		if name != tenant {
+		if name != tenant && name != replaced {
 			fn(p.open(ctx, t, name, tlsDir))
 		}
 	}

@@ -53,6 +53,9 @@ func TestReleasedDataOpens(t *testing.T) {
 			if s.hasTenant() {
 				requireTenant(ctx, t, c)
 			}
+			if s.hasReplacement() {
+				requireReplacement(ctx, t, c)
+			}
 			if s.hasTenant() && s.secure {
 				requireLoginLasts(ctx, t, c)
 			}

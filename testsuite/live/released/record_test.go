@@ -79,6 +79,9 @@ func (s set) record(t *testing.T, binary, root string) {
 	if s.hasTenant() {
 		recordTenant(ctx, t, c)
 	}
+	if s.hasReplacement() {
+		recordReplacement(ctx, t, c)
+	}
 	require.NoError(t, os.Mkdir(c.path("backups"), 0o700))
 	run("backup", "create", c.path("backups"), "--rate", "0")
 
