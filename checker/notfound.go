@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"net"
 	"regexp"
 	"slices"
@@ -65,7 +66,7 @@ func applyNotFound(ops []*operation, matches func(error) bool) {
 // notFoundText matches the not-found errors of common clients. It must not match errors such as
 // "leader not found", which say nothing about the data.
 var notFoundText = regexp.MustCompile(`(?i)no rows in result set|redis: nil$|redigo: nil returned|code = NotFound|` +
-	`no documents in result|cache miss$|file does not exist$|no such key|NoSuchKey|` +
+	`no documents in result|cache miss$|no such key|NoSuchKey|` + regexp.QuoteMeta(fs.ErrNotExist.Error()) + `$|` +
 	`(^|: |\b(key|record|row|item|entry|object|value|document) )not found$|(^|: |\bqueue (is )?)empty( queue)?$`)
 
 // looksLikeNotFound guesses whether an error that the test has not named is a not-found error. The

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"strings"
+	"slices"
 	"sync/atomic"
 
 	"github.com/holdfastdb/holdfast/internal/bounded"
@@ -158,11 +158,19 @@ func tlsAdvice(err error) string {
 	return ""
 }
 
+// certificateAlerts are the alerts of RFC 8446 that concern a certificate: it is bad, unsupported,
+// revoked, expired, unknown, from an unknown CA, or required.
+var certificateAlerts = []tls.AlertError{42, 43, 44, 45, 46, 48, 116}
+
 // rejectsCertificate reports whether err is an alert of the server about the client's certificate.
-// The package tls does not export the type of the alerts that it receives.
+// The package tls does not export the type of the alerts that it receives, but prints them like an
+// AlertError.
 func rejectsCertificate(err error) bool {
 	e, ok := errors.AsType[*net.OpError](err)
-	return ok && e.Op == "remote error" && strings.Contains(e.Err.Error(), "certificate")
+	if !ok || e.Op != "remote error" {
+		return false
+	}
+	return slices.ContainsFunc(certificateAlerts, func(alert tls.AlertError) bool { return e.Err.Error() == alert.Error() })
 }
 
 // tlsConn is a TLS connection on which the server may still reject the handshake.

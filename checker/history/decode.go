@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"sort"
 	"strings"
 	"unicode/utf8"
 )
@@ -17,12 +18,12 @@ func decode(data []byte, into any) error {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	err := dec.Decode(into)
-	var syntax *json.SyntaxError
+	_, malformed := errors.AsType[*json.SyntaxError](err)
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the line is empty or ends in the middle of an object: the file was cut off, or an object is not on a single line")
-	case errors.As(err, &syntax):
-		return syntaxError(data, syntax)
+	case malformed:
+		return syntaxError(data)
 	case err != nil:
 		if err := findMismatch(data[:dec.InputOffset()], reflect.TypeOf(into), ""); err != nil {
 			return err
@@ -35,27 +36,42 @@ func decode(data []byte, into any) error {
 	return nil
 }
 
-// expectations translate the contexts in the messages of encoding/json. The first match counts.
-var expectations = []struct{ context, expected string }{
-	{"beginning of object key", "a field name in double quotes"},
-	{"after object key:value", "a comma or a closing brace"},
-	{"after object key", "a colon"},
-	{"after array element", "a comma or a closing bracket"},
-	{"in string literal", `a closing quote, or an escape such as \t,`},
-	{"escape", `an escape such as \\, \" or \u00e4`},
-	{"numeric literal", "a digit"},
+// expectations say what may follow the valid part of a line. Each applies if JSON may continue with
+// the text next at that point, and the first one that applies counts. Trying continuations does not
+// depend on the messages and offsets of encoding/json, which differ between releases of Go.
+var expectations = []struct{ next, expected string }{
+	{"?", `a closing quote, or an escape such as \t,`},
+	{":", "a colon"},
+	{"[", aValue},
+	{`,"":`, "a comma or a closing brace"},
+	{",0", "a comma or a closing bracket"},
+	{`"":`, "a field name in double quotes"},
+	{"0000?", anEscape},
+	{"u0000?", anEscape},
+	{"0", "a digit"},
 }
 
-func syntaxError(data []byte, err *json.SyntaxError) error {
-	expected := "a value (a string in double quotes, a number, true or false)"
+const (
+	aValue   = "a value (a string in double quotes, a number, true or false)"
+	anEscape = `an escape such as \\, \" or \u00e4`
+)
+
+func syntaxError(data []byte) error {
+	at := sort.Search(len(data), func(i int) bool { return !beginsJSON(data[:i+1]) })
+	expected := aValue
 	for _, e := range expectations {
-		if strings.Contains(err.Error(), e.context) {
+		if beginsJSON(append(data[:at:at], e.next...)) {
 			expected = e.expected
 			break
 		}
 	}
-	at := min(max(int(err.Offset)-1, 0), len(data))
 	return fmt.Errorf("not valid JSON in column %d: %s is expected, but the line continues with %s", utf8.RuneCount(data[:at])+1, expected, excerpt(data[at:]))
+}
+
+// beginsJSON reports whether a JSON value can begin with a text.
+func beginsJSON(text []byte) bool {
+	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
+	return err == nil || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // findMismatch returns an error for the first part of valid JSON that cannot be decoded into a

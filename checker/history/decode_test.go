@@ -44,6 +44,11 @@ func TestUndecodableLinesAreExplained(t *testing.T) {
 		second + `{"id" 1}`:                                 "a colon is expected",
 		second + `{"found":True}`:                           "true or false) is expected, but the line continues with True}",
 		second + `{"key":"C:\data"}`:                        "an escape such as",
+		second + `{"key":"\u00g0"}`:                         "column 13: an escape such as",
+		second + `{"ops":[1 2]}`:                            "column 11: a comma or a closing bracket is expected",
+		second + `{"id":1,}`:                                "column 9: a field name in double quotes is expected",
+		second + `{"id":-x}`:                                "column 8: a digit is expected",
+		second + `{"found":tru}`:                            "column 13: a value",
 		second + "{\"key\":\"a\tb\"}":                       "a closing quote",
 		second + `{"id":"` + strings.Repeat("é", 99) + `"}`: "é…",
 	} {

@@ -3,6 +3,7 @@ package report_test
 import (
 	"encoding/xml"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -61,7 +62,7 @@ func drawings(t *testing.T, page string) (texts [][]string, elements int) {
 		for d := xml.NewDecoder(strings.NewReader(svg)); ; {
 			token, err := d.Token()
 			if token == nil {
-				require.ErrorContains(t, err, "EOF")
+				require.ErrorIs(t, err, io.EOF)
 				break
 			}
 			switch x := token.(type) {

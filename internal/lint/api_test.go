@@ -171,6 +171,11 @@ func typeText(t types.Type) string {
 			text += "[" + strings.Join(args, ", ") + "]"
 		}
 		return text
+	case *types.Interface:
+		if t.Empty() {
+			return "any" // Releases of Go differ in how they print it.
+		}
+		return types.TypeString(t, qualified)
 	default:
 		return types.TypeString(t, qualified)
 	}

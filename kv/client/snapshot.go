@@ -9,7 +9,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -153,7 +152,7 @@ func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time
 		}
 		a := <-replies // every call has a timeout
 		if dial.Refused(a.err) {
-			denied = snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", a.call.Address, callFailure(a.err)))
+			denied = snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", a.call.Address, dial.Cause(a.err)))
 		}
 		if a.resp.GetDenied() {
 			denied = snapshotError(core.ReasonRefused, errors.New(a.resp.Message))
@@ -219,7 +218,7 @@ func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 			if dial.Refused(err) {
 				denied++
 			}
-			errs = append(errs, fmt.Errorf("%s: %s", address, callFailure(err)))
+			errs = append(errs, fmt.Errorf("%s: %s", address, dial.Cause(err)))
 		case resp.Code != kvpb.Code_OK || resp.Table == nil:
 			errs = append(errs, fmt.Errorf("%s: %s: %s", address, resp.Code, resp.Message))
 		default:
@@ -230,15 +229,6 @@ func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 		return nil, snapshotError(core.ReasonRefused, errs[0])
 	}
 	return nil, errs[0]
-}
-
-// callFailure returns the reason why a call failed, without the text that gRPC wraps it in.
-func callFailure(err error) string {
-	text := status.Convert(err).Message()
-	if _, cause, found := strings.Cut(text, "connect: "); found {
-		return strings.Trim(cause, `"`)
-	}
-	return text
 }
 
 // do sends a request to a node.
@@ -323,7 +313,7 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	}
 	switch {
 	case dial.Refused(err):
-		return nil, false, snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", s.parts[i].Address, callFailure(err)))
+		return nil, false, snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", s.parts[i].Address, dial.Cause(err)))
 	case err != nil:
 		return nil, false, fmt.Errorf("holdfast: reading the snapshot of partition %d from %s: %w", p.Partition, s.parts[i].Address, err)
 	case resp.Code == kvpb.Code_SNAPSHOT_GONE:

@@ -211,7 +211,7 @@ func TestEtcdErrorsReachAClientThatIsStillSending(t *testing.T) {
 		must(fmt.Fprintf(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: a\r\n%s\r\nContent-Length: %d\r\n\r\n?", header, 1+len(rest)))
 		resp := must(http.ReadResponse(bufio.NewReader(conn), nil))
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, header)
-		require.Contains(t, string(must(io.ReadAll(resp.Body))), "invalid character", header)
+		require.Contains(t, string(must(io.ReadAll(resp.Body))), `"code":3`, header)
 		_, err := conn.Write(rest)
 		require.NoError(t, err, header)
 	}

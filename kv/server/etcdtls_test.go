@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
+	"crypto/x509"
 	"os"
 	"path/filepath"
 	"testing"
@@ -77,7 +78,7 @@ func testKeyspaceHasItsOwnCA(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(other, secure.CAFile), filepath.Join(dir, secure.CAFile)))
 	expires := time.Now().Add(time.Hour).Unix()
 	time.Sleep(2 * secure.RefreshEvery)
-	requireStatus(t, tryPut(t, known, "k"), codes.Unauthenticated, "unknown authority")
+	requireStatus(t, tryPut(t, known, "k"), codes.Unauthenticated, x509.UnknownAuthorityError{}.Error())
 	etcdPut(t, c.oldClient(1, "a", next.Client("x")), putRequest("k", ""))
 	require.Equal(t, expires, c.servers[1].etcdCertificateExpires("a"))
 }

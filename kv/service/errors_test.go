@@ -44,7 +44,7 @@ func TestErrorsAreClassified(t *testing.T) {
 		"overloaded":             {failure(client.ErrOverloaded, detail(core.ReasonOverloaded, 0)), nil, Overloaded, ErrOverloaded.Message},
 		"the node is rejected":   {failure(client.ErrAccessDenied, detail(core.ReasonRefused, 0)), nil, Unavailable, "access denied: because"},
 		"another cluster":        {failure(client.ErrWrongCluster, detail(core.ReasonWrongCluster, 0)), nil, Unavailable, "wrong cluster: because"},
-		"a bare deadline":        {context.DeadlineExceeded, nil, Unavailable, "context deadline exceeded"},
+		"a bare deadline":        {context.DeadlineExceeded, nil, Unavailable, context.DeadlineExceeded.Error()},
 		"other":                  {errors.New("too long"), nil, Other, "too long"},
 	} {
 		got := Classify(x.err, x.cause)

@@ -160,7 +160,7 @@ func (a *args) numbers(option string) []uint64 {
 func (a *args) duration(option string, fallback time.Duration) time.Duration {
 	d, err := time.ParseDuration(a.text(option, fallback.String()))
 	if err != nil {
-		a.fail("%w", err)
+		a.fail("%s is not a duration: %w", option, err)
 	}
 	return d
 }
@@ -168,7 +168,7 @@ func (a *args) duration(option string, fallback time.Duration) time.Duration {
 func (a *args) bool(option string, fallback bool) bool {
 	b, err := strconv.ParseBool(a.text(option, strconv.FormatBool(fallback)))
 	if err != nil {
-		a.fail("%w", err)
+		a.fail("%s is neither true nor false: %w", option, err)
 	}
 	return b
 }

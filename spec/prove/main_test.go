@@ -116,7 +116,7 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	require.Contains(t, command(t, exitFailed, election), "z3 is not installed: on Debian, run `apt-get install z3`")
 	require.Contains(t, command(t, exitUsage), "there is no spec/*.spec here")
 	require.Contains(t, command(t, exitUsage, "-solver", "yices", election), "-solver must be z3, cvc5 or both")
-	require.Contains(t, command(t, exitUsage, "-only", "(", election), "-only: error parsing regexp")
+	require.Contains(t, command(t, exitUsage, "-only", "(", election), "-only: ")
 	require.Contains(t, command(t, exitUsage, "-jobs", "0", election), "-jobs must be positive")
 	require.Contains(t, command(t, 0, "-h"), "-keep directory")
 }

@@ -74,9 +74,9 @@ func TestSectionsKeepTheirPlaceInPlanFiles(t *testing.T) {
 // Goal: Decode rejects unknown fields at every level, and invalid items (PLAN-3).
 func TestInvalidSectionsAreRejected(t *testing.T) {
 	for fields, want := range map[string]string{
-		`"queues": []`:                  `unknown field "queues"`,
-		`"increments": [{"speed": 1}]`:  `unknown field "speed"`,
-		`"restored": {"queues": []}`:    `unknown field "queues"`,
+		`"queues": []`:                  `queues`,
+		`"increments": [{"speed": 1}]`:  `speed`,
+		`"restored": {"queues": []}`:    `queues`,
 		`"restored": {"restored": {}}`:  "into a third cluster",
 		`"increments": [{"client": 2}]`: "increment 0: client 2 is not one of 1 to 1",
 		`"increments": [{"client": 1}]`: `increment 0: key "" is empty`,

@@ -381,12 +381,12 @@ func TestStatusShowsEveryNode(t *testing.T) {
 		"NODE  %-*s  STATE      ROLE    TERM  LEADER  COMMIT  APPLIED  UPTIME  NOTE\n"+
 		"1     %-[1]*[3]s  up         leader  2     1       9       8        1m1s\n"+
 		"3     %-[1]*[5]s  rejoining  -       -     -       -       -        1s      the log is damaged\n"+
-		"-     %-[1]*[4]s  no answer  -       -     -       -       -        -       connection refused\n", max(len(a), len(b), len(c)), "ENDPOINT", a, b, c), out)
+		"-     %-[1]*[4]s  no answer  -       -     -       -       -        -       %[6]v\n", max(len(a), len(b), len(c)), "ENDPOINT", a, b, c, syscall.ECONNREFUSED), out)
 	out, _ = p.succeed(t, "status", "-o", "json")
 	require.JSONEq(t, fmt.Sprintf(`[{"endpoint":%q,"alive":true,"node":1,"cluster":"c","version":"v","uptime_ms":61500,
 		"groups":[{"group":1,"role":"leader","term":2,"leader":1,"commit":9,"applied":8,"durable":9,"last":9}]},
 		{"endpoint":%q,"alive":true,"node":3,"cluster":"c","version":"v","uptime_ms":1000,"health":"rejoining","health_reason":"the log is damaged"},
-		{"endpoint":%q,"alive":false,"error":"connection refused"}]`, a, c, b), out)
+		{"endpoint":%q,"alive":false,"error":%q}]`, a, c, b, syscall.ECONNREFUSED.Error()), out)
 }
 
 // The shell works from a pipe, and `check` reads what `bench` records.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"syscall"
 	"testing"
 	"time"
 
@@ -101,7 +102,7 @@ func TestFailureReportsWhatIsKnown(t *testing.T) {
 		code     int
 		text     string
 	}{
-		"refused":       {testport.Address(t), nil, exit.NotApplied, "connection refused"},
+		"refused":       {testport.Address(t), nil, exit.NotApplied, syscall.ECONNREFUSED.Error()},
 		"never accepts": {testport.Listen(t).Addr().String(), nil, exit.NotApplied, "no response"},
 		"never answers": {c.nodes[2].address, nil, exit.Unknown, "no response"},
 		"under way":     {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "joint"}, exit.Unknown, "last response: joint"},

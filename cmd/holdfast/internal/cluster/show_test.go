@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -194,7 +195,7 @@ func TestShowingAsksTheDriver(t *testing.T) {
 	require.Equal(t, "warning: "+noDriver+"\n", talk)
 	require.Contains(t, out, "?")
 	_, talk = c.fail(exit.NotApplied, "no node reports the placement: 127.0.0.1:", []string{testport.Address(t)}, "balance")
-	require.Contains(t, talk, "connection refused\nnext: ")
+	require.Contains(t, talk, syscall.ECONNREFUSED.Error()+"\nnext: ")
 	one := newFakeCluster(t, 1)
 	for _, command := range []string{"nodes", "partitions", "ring", "rebalance", "rebalance --watch"} {
 		one.fail(exit.Denied, "cluster mine is unsharded\nnext: `holdfast cluster status`",

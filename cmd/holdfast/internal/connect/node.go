@@ -2,7 +2,6 @@ package connect
 
 import (
 	"context"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -68,18 +67,10 @@ func Unsupported(err error) bool {
 	return dial.RejectionReason(err) == kvpb.Reason_UNSUPPORTED_METHOD
 }
 
-// Cause returns the cause of a failed gRPC call for display, without the context that gRPC and the
-// network library add.
+// Cause is like dial.Cause, but describes a call that was given up as having got no response.
 func Cause(err error) string {
-	s := status.Convert(err)
-	message := s.Message()
-	if s.Code() == codes.DeadlineExceeded || s.Code() == codes.Canceled {
+	if code := status.Code(err); code == codes.DeadlineExceeded || code == codes.Canceled {
 		return "no response"
 	}
-	for _, prefix := range []string{"connect: ", "error while dialing: ", "desc = "} {
-		if _, cause, found := strings.Cut(message, prefix); found {
-			return strings.Trim(cause, `"`)
-		}
-	}
-	return message
+	return dial.Cause(err)
 }

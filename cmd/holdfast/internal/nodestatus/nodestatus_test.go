@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,7 +20,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestUnreachableNodeIsReportedWithTheCause(t *testing.T) {
 	testos.RequireUnix(t, "the error ECONNREFUSED")
-	require.Equal(t, []Node{{Endpoint: "127.0.0.1:1", Error: "connection refused"}}, Collect(t.Context(), []string{"127.0.0.1:1"}))
+	require.Equal(t, []Node{{Endpoint: "127.0.0.1:1", Error: syscall.ECONNREFUSED.Error()}}, Collect(t.Context(), []string{"127.0.0.1:1"}))
 }
 
 // A node with two addresses is shown once.

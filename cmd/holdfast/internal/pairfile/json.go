@@ -49,6 +49,7 @@ func (f *jsonFile) wrong(err error) error {
 	offset := f.dec.InputOffset()
 	if syntax, is := errors.AsType[*json.SyntaxError](err); is {
 		offset = max(offset, syntax.Offset-1)
+		err = fmt.Errorf("not valid JSON: %w", err)
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		offset, err = f.lines.end(), errors.New("the file ends in the middle")

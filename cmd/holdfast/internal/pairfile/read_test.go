@@ -79,8 +79,8 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}", "line 2: no pair"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":2}", "line 2: value: not a string"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2", "line 2: the file ends in the middle"},
-		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\" \"value\":\"2\"}\n", "line 2: invalid character"},
-		{"{\"key\":\"a\",\"value\":\"1\"}\nb,2\n", "line 2: invalid character"},
+		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\" \"value\":\"2\"}\n", "line 2: not valid JSON"},
+		{"{\"key\":\"a\",\"value\":\"1\"}\nb,2\n", "line 2: not valid JSON"},
 		{"{\"key\":\"a\",\"value\":\"\xff\"}", "line 1: not UTF-8"},
 		{`{"key":"a","value":"\udc00"}`, "line 1: value: the string is not valid text"},
 		{`{"key":"a","value":{"base64":"?"}}`, "line 1: value: binary data"},
@@ -93,7 +93,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{`[{"key":"a","flags":0,"value":"MQ=="}]`, "a Consul export"},
 		{`["a","1"]`, "line 1: no pair"},
 		{`[1,2]`, "line 1: no pair"},
-		{`{'key': 'a', 'value': '1'}`, "line 1: invalid character"},
+		{`{'key': 'a', 'value': '1'}`, "line 1: not valid JSON"},
 		{"PK\x03\x04\x00", "save the sheet as CSV"},
 		{"a,1\nb\n", "line 2: it has 1 column instead of 2"},
 		{"\"a\",\"1\"\n\"b\\n\",2", "line 2: a backslash between quotes"},
@@ -187,7 +187,7 @@ func TestEndlessInputIsRejected(t *testing.T) {
 	type input struct{ begin, repeated, want string }
 	inputs := []input{
 		{"", "\x00", "not text"},
-		{`{"key":`, "[", "exceeded max depth"},
+		{`{"key":`, "[", "line 1: not valid JSON"},
 	}
 	if largeInputs {
 		inputs = append(inputs,

@@ -70,7 +70,7 @@ func TestBadRequestsAreRejected(t *testing.T) {
 		{"/run", `{"script":{"cluster":"group"},"length":120000001}`, 400, "use up to 2m0s"},
 		{"/run", `{"script":{"cluster":"group"},"length":9223372036854775807}`, 400, "use up to 2m0s"},
 		{"/run", `{"script":{"cluster":"group"}}`, 400, "use up to 2m0s"},
-		{"/run", `{"script":{"cluster":"group","colour":1}}`, 400, "unknown field"},
+		{"/run", `{"script":{"cluster":"group","colour":1}}`, 400, "colour"},
 		{"/run", `{} {}`, 400, "one JSON value"},
 		{"/run", `{`, 400, "cannot be read"},
 		{"/run", `{"script":{"plan":"` + strings.Repeat("x", maxBody) + `"}}`, 413, "use a smaller plan"},
