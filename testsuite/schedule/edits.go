@@ -1,9 +1,12 @@
 package schedule
 
-import _ "embed"
+import (
+	_ "embed"
+	"go/version"
+)
 
-// goVersion is the version of Go for which the edits were written.
-const goVersion = "go1.26"
+// releases are the releases of Go with which the edits are tested.
+const releases = "Go 1.26 and 1.27"
 
 // edit replaces text in a file of the standard library. No edit adds a line, so that the positions
 // in stack traces stay right.
@@ -13,6 +16,15 @@ type edit struct {
 	// old must occur once, or at least once if all is set. In new, @ stands for it.
 	old, new string
 	all      bool
+	// since and before limit the edit to some releases, such as "go1.27". Either may be empty.
+	since, before string
+}
+
+// appliesTo reports whether the edit is meant for a release of Go.
+func (e *edit) appliesTo(release string) bool {
+	tooOld := e.since != "" && version.Compare(release, e.since) < 0
+	tooNew := e.before != "" && version.Compare(release, e.before) >= 0
+	return !tooOld && !tooNew
 }
 
 const (
@@ -64,10 +76,17 @@ var edits = []edit{
 	{file: maps + "table.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
 	{file: maps + "map.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
 	{file: maps + "runtime.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
-	{file: maps + "runtime_fast32.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
-	{file: maps + "runtime_fast64.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
-	{file: maps + "runtime_faststr.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true},
+	{file: maps + "runtime_fast32.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true, before: "go1.27"},
+	{file: maps + "runtime_fast64.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true, before: "go1.27"},
+	{file: maps + "runtime_faststr.go", old: "typ.Hasher(", new: "seededHash(typ, ", all: true, before: "go1.27"},
+	// These fast paths call a hash function of their key's size directly.
+	{file: maps + "runtime_fast32.go", old: "hash = memHash32", new: hashOfKey + "memHash32", all: true, since: "go1.27"},
+	{file: maps + "runtime_fast64.go", old: "hash = memHash64", new: hashOfKey + "memHash64", all: true, since: "go1.27"},
+	{file: maps + "runtime_faststr.go", old: "hash = memHash", new: hashOfKey + "memHash", all: true, since: "go1.27"},
 }
+
+// hashOfKey replaces the assignment of a hash, and discards the result of the original call.
+const hashOfKey = "hash = seededHash(typ, abi.NoEscape(unsafe.Pointer(&key)), m.seed); _ = "
 
 var (
 	//go:embed added/runtime.go.txt

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -14,7 +13,11 @@ import (
 // NewCompiler is like overlay.NewCompiler, for programs that can follow a schedule. more has
 // further files for the overlay, and may be nil.
 func NewCompiler(ctx context.Context, dir, scratch string, more map[string]string) (overlay.Compiler, error) {
-	files, err := Files(ctx, dir)
+	t, err := findToolchain(ctx, dir)
+	if err != nil {
+		return overlay.Compiler{}, err
+	}
+	files, err := t.editedFiles()
 	if err != nil {
 		return overlay.Compiler{}, err
 	}
@@ -23,37 +26,40 @@ func NewCompiler(ctx context.Context, dir, scratch string, more map[string]strin
 	}
 	compiler, err := overlay.NewCompiler(dir, scratch, files)
 	compiler.Tags = "seeded"
+	compiler.GOROOT = t.root
 	return compiler, err
 }
 
-// Files returns the edited and the added files of the Go installation that builds the module at
-// root, by their paths.
-func Files(ctx context.Context, root string) (map[string]string, error) {
-	cmd := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOVERSION", "GOMODCACHE")
-	cmd.Dir = root
-	out, err := cmd.Output()
+// Check returns an error if the Go toolchain that builds the module in dir cannot follow schedules.
+func Check(ctx context.Context, dir string) error {
+	t, err := findToolchain(ctx, dir)
 	if err != nil {
-		return nil, fmt.Errorf("a schedule needs the go command: %w", err)
+		return err
 	}
-	values := strings.Split(strings.ReplaceAll(string(out), "\r", ""), "\n")
-	goRoot, version, moduleCache := values[0], values[1], values[2]
-	if moduleCache != "" && strings.HasPrefix(goRoot, moduleCache) {
-		return nil, fmt.Errorf("a schedule needs an installation of %s, because the go command does not replace the files of a toolchain that it has downloaded", goVersion)
-	}
-	files, err := apply(edits, filepath.Join(goRoot, "src"))
+	_, err = t.editedFiles()
+	return err
+}
+
+// editedFiles returns the edited and the added files of the toolchain, by their paths.
+func (t toolchain) editedFiles() (map[string]string, error) {
+	files, err := apply(edits, t.release, filepath.Join(t.root, "src"))
 	if err != nil {
-		return nil, fmt.Errorf("schedules are written for %s, and do not work with %s: %w; use %[1]s, or adapt testsuite/schedule/edits.go", goVersion, version, err)
+		return nil, fmt.Errorf("schedules work with %s, but not with %s: %w; set GOTOOLCHAIN to one of those, or adapt testsuite/schedule/edits.go", releases, t.release, err)
 	}
 	return files, nil
 }
 
-// apply returns the contents of the edited and the added files below a source directory.
-func apply(edits []edit, source string) (map[string]string, error) {
+// apply returns the contents of the edited and the added files below the source directory of a
+// release.
+func apply(edits []edit, release, source string) (map[string]string, error) {
 	files := make(map[string]string)
 	for name, text := range added {
 		files[filepath.Join(source, name)] = text
 	}
 	for _, e := range edits {
+		if !e.appliesTo(release) {
+			continue
+		}
 		path := filepath.Join(source, e.file)
 		text, known := files[path]
 		if !known {

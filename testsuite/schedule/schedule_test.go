@@ -106,16 +106,23 @@ func TestAnEditMustApplyExactly(t *testing.T) {
 	path := filepath.Join(source, "a.go")
 	require.NoError(t, os.WriteFile(path, []byte("one two two"), 0o600))
 
-	files, err := apply([]edit{{file: "a.go", old: "one", new: "(@)"}, {file: "a.go", old: "two", new: "2", all: true}}, source)
+	files, err := apply([]edit{{file: "a.go", old: "one", new: "(@)"}, {file: "a.go", old: "two", new: "2", all: true}}, "go1.27", source)
 	require.NoError(t, err)
 	require.Equal(t, "(one) 2 2", files[path])
 
-	_, err = apply([]edit{{file: "a.go", old: "two"}}, source)
+	_, err = apply([]edit{{file: "a.go", old: "two"}}, "go1.27", source)
 	require.ErrorContains(t, err, `"two" occurs 2 times in a.go`)
-	_, err = apply([]edit{{file: "a.go", old: "three", all: true}}, source)
+	_, err = apply([]edit{{file: "a.go", old: "three", all: true}}, "go1.27", source)
 	require.ErrorContains(t, err, `"three" occurs 0 times in a.go`)
-	_, err = apply([]edit{{file: "b.go", old: "one"}}, source)
+	_, err = apply([]edit{{file: "b.go", old: "one"}}, "go1.27", source)
 	require.ErrorIs(t, err, os.ErrNotExist)
+
+	byRelease := []edit{{file: "a.go", old: "one", new: "old", before: "go1.27"}, {file: "a.go", old: "one", new: "new", since: "go1.27"}}
+	for release, want := range map[string]string{"go1.26": "old two two", "go1.27": "new two two", "go1.28": "new two two"} {
+		files, err = apply(byRelease, release, source)
+		require.NoError(t, err)
+		require.Equal(t, want, files[path], release)
+	}
 }
 
 func TestRequestedSchedules(t *testing.T) {

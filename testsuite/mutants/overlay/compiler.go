@@ -23,6 +23,8 @@ type Compiler struct {
 	List string
 	// Tags is the argument of the flag -tags.
 	Tags string
+	// GOROOT selects a toolchain. If it is empty, the go command in PATH selects one.
+	GOROOT string
 }
 
 // NewCompiler returns a Compiler that works in dir, and replaces the files at the given paths. It
@@ -69,8 +71,7 @@ func (c Compiler) run(ctx context.Context, what, verb string, args ...string) er
 	if c.Tags != "" {
 		flags = append(flags, "-tags="+c.Tags)
 	}
-	cmd := exec.CommandContext(ctx, "go", append(flags, args...)...)
-	cmd.Dir = c.Dir
+	cmd := c.command(ctx, append(flags, args...))
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -82,4 +83,17 @@ func (c Compiler) run(ctx context.Context, what, verb string, args ...string) er
 		out = append(out, "An error in file.go[ID] is in the edits of that mutant."...)
 	}
 	return fmt.Errorf("cannot build %s: %w\n%s", what, err, out)
+}
+
+func (c Compiler) command(ctx context.Context, args []string) *exec.Cmd {
+	program := "go"
+	var env []string
+	if c.GOROOT != "" {
+		program = filepath.Join(c.GOROOT, "bin", "go")
+		env = append(os.Environ(), "GOROOT="+c.GOROOT, "GOTOOLCHAIN=local")
+	}
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir = c.Dir
+	cmd.Env = env
+	return cmd
 }

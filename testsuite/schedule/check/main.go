@@ -9,7 +9,7 @@ import (
 )
 
 func main() {
-	if _, err := schedule.Files(context.Background(), "."); err != nil {
+	if err := schedule.Check(context.Background(), "."); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
