@@ -12,6 +12,9 @@ import (
 // Result has the keys of a history by Porcupine's verdict. Each list is sorted.
 type Result struct {
 	Accepted, Rejected, Undecided []string
+	// Contended counts the operations on keys with several writes, and Decided those of them whose
+	// key has a verdict. A key with a single write is trivial to decide.
+	Contended, Decided int
 }
 
 // The budget of a key (CROSS-2).
@@ -32,8 +35,15 @@ func Check(ops []history.Operation) Result {
 	}
 	var res Result
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
-		steps := min(maxSteps, maxMemory/(bytesPerState+len(byKey[key])/8))
-		switch search(byKey[key], steps) {
+		ofKey := byKey[key]
+		result := judge(ofKey)
+		if contended(ofKey) {
+			res.Contended += len(ofKey)
+			if result != porcupine.Unknown {
+				res.Decided += len(ofKey)
+			}
+		}
+		switch result {
 		case porcupine.Ok:
 			res.Accepted = append(res.Accepted, key)
 		case porcupine.Illegal:
@@ -43,6 +53,31 @@ func Check(ops []history.Operation) Result {
 		}
 	}
 	return res
+}
+
+// judge returns the verdict on the operations of one key.
+func judge(ops []*history.Operation) porcupine.CheckResult {
+	steps := min(maxSteps, maxMemory/(bytesPerState+len(ops)/8))
+	if result := search(ops, steps); result != porcupine.Unknown {
+		return result
+	}
+	for _, withErases := range []bool{false, true} {
+		if search(relax(ops, withErases), steps) == porcupine.Illegal {
+			return porcupine.Illegal
+		}
+	}
+	return porcupine.Unknown
+}
+
+// contended reports whether more than one of the operations on a key is a write.
+func contended(ops []*history.Operation) bool {
+	writes := 0
+	for _, op := range ops {
+		if op.Kind != history.Get {
+			writes++
+		}
+	}
+	return writes > 1
 }
 
 // matters reports whether an operation may have changed its key, or has shown its current state.

@@ -60,12 +60,33 @@ func TestOutcomesDecideWhenAWriteMayTakeEffect(t *testing.T) {
 		"unknown, twice":             {inTurn(put("a", unknown), get("a"), put("b", ok), get("a")), false},
 		"unknown, seen and reverted": {inTurn(put("a", unknown), get("a"), get("")), false},
 	} {
-		want := Result{Rejected: []string{"k"}}
+		res := Check(c.ops)
+		got := res.Rejected
 		if c.linearizable {
-			want = Result{Accepted: []string{"k"}}
+			got = res.Accepted
 		}
-		require.Equal(t, want, Check(c.ops), name)
+		require.Equal(t, []string{"k"}, got, name)
+		require.Equal(t, res.Contended, res.Decided, name)
 	}
+}
+
+// Goal: CROSS-5: a stale read is rejected although the budget does not suffice to rule out every
+// order. Method: many writes with unknown outcomes before it, which nobody sees.
+func TestABusyKeyIsRejectedByItsWeakerHistory(t *testing.T) {
+	var ops []history.Operation
+	for i := range 40 {
+		ops = append(ops, put(fmt.Sprint("lost-", i), history.Unknown), history.Operation{Input: history.Input{Kind: history.Erase, Key: "k"}, Outcome: history.Unknown})
+	}
+	for i := range 20 {
+		ops = append(ops, put(fmt.Sprint(i), history.OK), get(""))
+	}
+	ops = inTurn(append(ops, put("old", history.OK), put("new", history.OK), get("old"))...)
+	var all []*history.Operation
+	for i := range ops {
+		all = append(all, &ops[i])
+	}
+	require.Equal(t, porcupine.Unknown, search(all, maxSteps))
+	require.Equal(t, []string{"k"}, Check(ops).Rejected)
 }
 
 // Goal: CROSS-2, CROSS-3: a search ends at its budget, and then has no verdict, whichever would be
@@ -83,7 +104,7 @@ func TestAKeyBeyondItsBudgetIsUndecided(t *testing.T) {
 	read := get("never written")
 	read.Call = 2*puts + 1
 	read.Return = 2*puts + 2
-	require.Equal(t, Result{Undecided: []string{"k"}}, Check(append(ops, read)))
+	require.Equal(t, Result{Undecided: []string{"k"}, Contended: puts + 1}, Check(append(ops, read)))
 
 	short := inTurn(put("a", history.OK), get("a"))
 	require.Equal(t, porcupine.Unknown, search([]*history.Operation{&short[0], &short[1]}, 2))
@@ -193,6 +214,16 @@ func TestHistoriesOfACorrectStoreAreAccepted(t *testing.T) {
 		res := Check(h.Operations)
 		require.Empty(t, res.Rejected, "seed %d", seed)
 		require.Empty(t, res.Undecided, "seed %d", seed)
+
+		var ops []*history.Operation
+		for i := range h.Operations {
+			if op := &h.Operations[i]; matters(op) {
+				ops = append(ops, op)
+			}
+		}
+		for _, withErases := range []bool{false, true} {
+			require.Equal(t, porcupine.Ok, search(relax(ops, withErases), maxSteps), "seed %d: CROSS-5", seed)
+		}
 	}
 }
 

@@ -8,9 +8,11 @@
 //	         An operation that failed takes no effect.
 //	CROSS-2  The budget of a key is a number of steps, which also bounds its memory. The result is
 //	         therefore a function of the operations alone.
-//	CROSS-3  A key that exceeds its budget is undecided, and is neither accepted nor rejected.
+//	CROSS-3  A key that exceeds its budget is undecided, unless it is rejected by CROSS-5.
 //	CROSS-4  Pruning only refuses steps, so every order that Porcupine accepts is one of the model.
 //	         If the model has any order, at least one is left.
+//	CROSS-5  A key is also rejected if a weaker form of its history is, which has a budget of
+//	         its own. Every order of the full history gives an order of the weaker one.
 //
 // Reads that asked for a stale value are not checked.
 package crosscheck
