@@ -126,17 +126,24 @@ func (e inProcessEngine) execute(t *testing.T, job subprocess.Job) (*subprocess.
 // Goal: real servers and clients, with gRPC, Redis and Pebble, keep their guarantees under random
 // faults. Method: a range of seeds, each in a bubble of virtual time.
 func TestChaosInProcess(t *testing.T) {
+	introduce()
 	t.Parallel()
+	announce(t, "Running real servers and clients in one process, in virtual time.")
 	var (
 		mu       sync.Mutex
 		evidence verdict.Evidence
 		outcomes = map[verdict.Outcome]int{}
 		seeds    = map[uint64]map[string]bool{}
+		rows     = map[uint64][]string{}
 		part     = subprocess.Part(os.Getenv(subprocess.PartVariable))
 	)
 	require.Contains(t, []subprocess.Part{"", subprocess.OnlyChaos, subprocess.OnlyDialogs}, part, subprocess.PartVariable)
 	t.Cleanup(func() { // after the subtests
-		fmt.Fprintf(t.Output(), "%d in-process runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
+		fmt.Fprintln(t.Output(), summary.Header())
+		for _, seed := range slices.Sorted(maps.Keys(rows)) {
+			fmt.Fprintln(t.Output(), strings.Join(rows[seed], "\n"))
+		}
+		fmt.Fprintf(t.Output(), "%d runs passed and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
 		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
 		}
@@ -170,7 +177,7 @@ func TestChaosInProcess(t *testing.T) {
 		t.Run(fmt.Sprintf("seed-%d", job.Seed), func(t *testing.T) {
 			t.Parallel()
 			job.Part = part
-			job.Dir = filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", job.Seed))
+			job.Dir = failureDir(fmt.Sprint("in-process-seed-", job.Seed), nil)
 			for _, job.Schedule = range schedules {
 				r, err := engine.execute(t, job)
 				require.NoError(t, err)
@@ -178,6 +185,7 @@ func TestChaosInProcess(t *testing.T) {
 				evidence.Merge(&r.Verdict.Evidence)
 				outcomes[r.Verdict.Outcome]++
 				seeds[job.Seed] = r.Calls
+				rows[job.Seed] = append(rows[job.Seed], recordRun(r.Plan, &r.Verdict))
 				mu.Unlock()
 				reportInProcess(t, job, r)
 			}
@@ -185,19 +193,19 @@ func TestChaosInProcess(t *testing.T) {
 	}
 }
 
-// reportInProcess records a run. If the run has failed, it prints what is needed to look at it, and
-// ends the test.
+// reportInProcess prints the output of a run. If the run has failed, it also prints what is needed
+// to look at it, and ends the test.
 func reportInProcess(t *testing.T, job subprocess.Job, r *subprocess.Outcome) {
 	fmt.Fprint(t.Output(), r.Output)
-	engine := "in-process"
-	advice := "search for a schedule that repeats it: " + job.Command()
+	shrink := holdfast + " sim shrink --time 10m "
+	commands := []string{"search for a schedule that repeats it: " + job.Command(), "shrink the run that this finds: " + shrink + "DIRECTORY"}
 	if job.Schedule != 0 {
-		engine = fmt.Sprintf("in-process (schedule %d, hash %016x)", job.Schedule, r.Hash)
-		advice = fmt.Sprintf("repeat it: %s\nshrink it: go run ./cmd/holdfast sim shrink --time 10m %s", job.Command(), job.Dir)
+		fmt.Fprintf(t.Output(), "schedule %d, hash %016x\n", job.Schedule, r.Hash)
+		commands = []string{"repeat: " + job.Command(), "shrink: " + shrink + job.Dir}
 	}
-	recordRun(t, engine, r.Plan, &r.Verdict, r.Took)
 	if !run.Sound(&r.Verdict) {
-		t.Fatalf("%s\n%s\nreport and logs: %s", strings.Join(r.Verdict.Reasons, "\n"), advice, job.Dir)
+		failRun(t, fmt.Sprint("The in-process run of seed ", job.Seed), &r.Verdict, job.Dir, commands...)
+		t.FailNow()
 	}
 }
 

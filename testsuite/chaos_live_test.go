@@ -2,7 +2,6 @@ package testsuite_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
@@ -25,6 +25,7 @@ import (
 // effect.
 func TestChaosRealProcesses(t *testing.T) {
 	testos.RequireServers(t)
+	announce(t, "Building Holdfast, and attacking a cluster of real processes.")
 	binary, err := live.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	play := func(scale float64) *attack.Result { return playLive(t, binary, livePlan(t), scale) }
@@ -59,17 +60,21 @@ func playLive(t *testing.T, binary string, p *plan.Plan, scale float64) *attack.
 	store, err := live.NewHoldfast(binary, t.TempDir(), p, scale)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, store.Close()) }()
-	res, err := (&attack.Run{Store: store, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
-	require.NoError(t, err)
-	recordRun(t, "live", p, &res.Verdict, res.Took)
-	fmt.Fprintln(t.Output(), summary.Evidence(&res.Verdict.Evidence))
+	var log output.Buffer
+	logf := func(format string, args ...any) { fmt.Fprintf(&log, format+"\n", args...) }
+	res, err := (&attack.Run{Store: store, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: logf}).Play(t.Context())
+	require.NoError(t, err, log.String())
+	fmt.Fprintf(t.Output(), "%s\n%s\n%s\n", summary.Header(), recordRun(p, &res.Verdict), summary.Evidence(&res.Verdict.Evidence))
 	for _, difference := range slices.Concat(res.Skipped, res.Differently) {
-		fmt.Fprintln(t.Output(), "  not as in the plan:", difference)
+		fmt.Fprintln(t.Output(), summary.Wrap("  not as planned ", difference))
 	}
-	if o := res.Verdict.Outcome; o != verdict.Pass && o != verdict.Vacuous {
-		dir := filepath.Join(os.TempDir(), "holdfast-runs", "live")
+	if !run.Sound(&res.Verdict) {
+		fmt.Fprint(t.Output(), log.String())
+		dir := failureDir("live", &res.Verdict)
 		require.NoError(t, res.Write(dir))
-		t.Logf("repeat it: go run ./cmd/holdfast live run --plan %s\nreport: %s", filepath.Join(dir, "plan.json"), filepath.Join(dir, run.ReportFile))
+		failRun(t, "The run of real processes", &res.Verdict, dir, "repeat: "+holdfast+" live run --plan "+filepath.Join(dir, "plan.json"),
+			"look for it in the simulation: "+holdfast+" sim replay "+dir+" --seeds 100 --keep runs/found",
+			"shrink what that finds: "+holdfast+" sim shrink runs/found")
 	}
 	return res
 }

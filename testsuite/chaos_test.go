@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,28 +35,38 @@ func seeds(t *testing.T) uint64 {
 const fullSeeds = 240
 
 // simulate runs seeds, and logs a line for each and a summary. No oracle may fire, every history
-// must be decided, and few runs may be inconclusive (MUT-3, ORA-1).
+// must be decided, and few runs may be inconclusive (MUT-3, ORA-1). It uses all processors, so its
+// tests are not parallel, which also keeps their output in one piece.
 func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 	t.Helper()
-	report := hunt.Run(hunt.Options{
-		From: 1, Seeds: seeds, Workers: runtime.GOMAXPROCS(0), Sharded: sharded,
-		Failed: func(r *run.Result) { explain(t, r) },
-		Sound: func(r *run.Result) {
-			if r.Verdict.Outcome == verdict.Unknown {
-				explain(t, r)
-				return
-			}
-			recordRun(t, "simulated", r.Plan, &r.Verdict, r.Virtual)
-		},
-	})
+	kind := "one Raft group"
+	if sharded {
+		kind = "partitions that move between nodes"
+	}
+	announce(t, "Simulating %d clusters with %s. Each repeats exactly from its seed.", seeds, kind)
+	fmt.Fprintln(t.Output(), summary.Header())
+	// The workers finish in any order, so a row waits for those of the lower seeds.
+	rows, next := map[uint64]string{}, uint64(1)
+	finished := func(r *run.Result) {
+		rows[r.Plan.Seed] = recordRun(r.Plan, &r.Verdict)
+		for ; rows[next] != ""; next++ {
+			fmt.Fprintln(t.Output(), rows[next])
+			delete(rows, next)
+		}
+		offerExample(r)
+		if !run.Sound(&r.Verdict) {
+			explain(t, r)
+		}
+	}
+	report := hunt.Run(hunt.Options{From: 1, Seeds: seeds, Workers: runtime.GOMAXPROCS(0), Sharded: sharded, Failed: finished, Sound: finished})
 	if t.Failed() {
 		t.FailNow()
 	}
 	inconclusive := report.Outcomes[verdict.Vacuous]
-	fmt.Fprintf(t.Output(), "%d simulated runs, %v of virtual time, every history is linearizable; %d runs were inconclusive\n%s\n",
-		report.Runs, report.Virtual.Round(time.Second), inconclusive, summary.Evidence(&report.Evidence))
-	require.LessOrEqual(t, inconclusive, seeds/5+3, "runs that tested less than they were meant to")
-	for _, counter := range []string{verdict.CounterAcknowledged, run.CounterDecided, "leaders deposed", "durability audits"} {
+	fmt.Fprintf(t.Output(), "%d runs passed and %d were inconclusive, in %v of virtual time.\nEvery history is linearizable.\n%s\n",
+		report.Outcomes[verdict.Pass], inconclusive, report.Virtual.Round(time.Second), summary.Evidence(&report.Evidence))
+	require.LessOrEqual(t, inconclusive, seeds/20+2, "runs that tested less than they were meant to")
+	for _, counter := range []string{verdict.CounterAcknowledged, run.CounterReadBack, run.CounterDecided, "leaders deposed", "durability audits"} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
 	return report
@@ -66,7 +75,6 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 // Goal: unsharded clusters keep their guarantees under random faults. Method: a range of seeds in
 // the simulation.
 func TestChaosUnshardedClusters(t *testing.T) {
-	t.Parallel()
 	report := simulate(t, seeds(t), false)
 	if seeds(t) < fullSeeds {
 		return
@@ -85,7 +93,6 @@ func TestChaosUnshardedClusters(t *testing.T) {
 // Goal: the same for sharded clusters, whose nodes join, drain, leave and die under all other
 // faults. Method: a range of seeds.
 func TestChaosShardedClusters(t *testing.T) {
-	t.Parallel()
 	report := simulate(t, (seeds(t)+2)/3, true)
 	if seeds(t) < fullSeeds {
 		return
@@ -102,13 +109,13 @@ func TestChaosShardedClusters(t *testing.T) {
 	requireEveryStep(t, spec.Commit(), &report.Evidence)
 }
 
-// explain prints all that is needed to look at a failed run.
+// explain saves a failed run, and fails the test.
 func explain(t *testing.T, r *run.Result) {
-	recordRun(t, "simulated", r.Plan, &r.Verdict, r.Virtual)
-	dir := filepath.Join(os.TempDir(), "holdfast-runs", "seed-"+strconv.FormatUint(r.Plan.Seed, 10))
+	kind, seed := kindOf(r.Plan), r.Plan.Seed
+	dir := failureDir(fmt.Sprintf("%s-seed-%d", kind, seed), &r.Verdict)
 	require.NoError(t, r.Write(dir))
-	t.Errorf("%s\nreplay it: go run ./cmd/holdfast sim replay %s\nreport: %s",
-		strings.Join(r.Verdict.Reasons, "\n"), dir, filepath.Join(dir, run.ReportFile))
+	failRun(t, fmt.Sprintf("The %s simulated run of seed %d", kind, seed), &r.Verdict, dir,
+		"replay: "+holdfast+" sim replay "+dir, "shrink: "+holdfast+" sim shrink "+dir)
 }
 
 // Goal: fixed bugs stay fixed. Method: the kept plans that found them.

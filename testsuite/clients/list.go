@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
+	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
@@ -35,6 +36,7 @@ var drivers = []struct {
 	{mixed.Workload, newMixed},
 	{bulk.Workload, newBulk},
 	{ranges.Workload, newRanges},
+	{canaries.Workload, newCanaries},
 }
 
 // simulatedOnly lists the workloads that have no driver, with the reason.

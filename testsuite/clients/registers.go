@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 // registerDriver executes the operations on registers, and records them in the history.
@@ -28,22 +30,29 @@ type clientKey struct {
 	key    string
 }
 
-func newRegisters(r *Run) driver {
+func newRegisters(r *Run) driver { return newRegisterDriver(r) }
+
+func newRegisterDriver(r *Run) *registerDriver {
 	return &registerDriver{Run: r, keys: r.plan.Keys(), seen: map[clientKey]history.Result{}}
 }
 
 func (d *registerDriver) start() {
 	ops := d.plan.Operations
 	d.schedule(len(ops), func(i int) time.Duration { return ops[i].At }, func(i int) {
-		switch op, s := &ops[i], d.stream("registers", i); {
-		case op.Scan > 0:
-			d.scan(s, op)
-		case len(op.Also) > 0:
-			d.multi(s, op)
-		default:
-			d.single(op, func(spec client.Op) reply { return d.actor(op.Client).do(s, spec) })
-		}
+		d.execute(d.stream("registers", i), &ops[i])
 	})
+}
+
+// execute executes a planned operation on a front end that s chooses.
+func (d *registerDriver) execute(s *rand.Rand, op *plan.Operation) {
+	switch {
+	case op.Scan > 0:
+		d.scan(s, op)
+	case len(op.Also) > 0:
+		d.multi(s, op)
+	default:
+		d.single(op, func(spec client.Op) reply { return d.actor(op.Client).do(s, spec) })
+	}
 }
 
 var registerKinds = map[history.Kind]core.Kind{
@@ -149,6 +158,9 @@ func (d *registerDriver) complete(call registerCall, got reply) {
 			d.seen[clientKey{call.client, call.in.Key}] = known
 			d.seenMu.Unlock()
 		}
+	}
+	if _, unsent := errors.AsType[notSent](got.err); unsent || workload.NeverSent(got.err) {
+		d.count(workload.CounterNeverSent, 1)
 	}
 	if got.viaRedis {
 		d.mu.Lock()

@@ -75,7 +75,8 @@ func newQuirks(m *Member) *quirks {
 // happens draws whether a quirk happens now, and a duration of up to most.
 func (q *quirks) happens(what Quirk, chance float64, most time.Duration) (time.Duration, bool) {
 	w := q.member.cluster.World
-	if chance == 0 || w.Now() >= env.Instant(q.member.cluster.plan.HealAt) {
+	p, now := q.member.cluster.plan, time.Duration(w.Now())
+	if chance == 0 || now >= p.HealAt || p.InLull(now) {
 		return 0, false
 	}
 	if w.Now() != q.now {

@@ -24,7 +24,7 @@ func Draw(seed uint64) *plan.Plan {
 		machines = min(machines, 4)
 	}
 	swarm := func(from uint64) *plan.Plan {
-		p := plan.Swarm(from, sharded)
+		p := plan.Unfinished(from, sharded)
 		if seed%restoreEvery == 0 {
 			backups.Workload.Ensure(p)
 		}
@@ -42,8 +42,12 @@ func Draw(seed uint64) *plan.Plan {
 	}
 	p.Seed = seed
 	adapt(p, s)
+	p.Finish()
 	if p.Restored != nil {
-		adapt(p.Restored, s)
+		adapt(p.Restored, s) // It is finished already.
+	}
+	for q := p; q != nil; q = q.Restored {
+		q.Lulls = nil // adapt has calmed the network instead.
 	}
 	if err := p.Validate(); err != nil {
 		panic(fmt.Sprintf("inprocess: the plan of seed %d is not valid: %v", seed, err))

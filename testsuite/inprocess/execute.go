@@ -363,5 +363,6 @@ func (e *execution) checkClients() {
 		checked := e.workloads.Check()
 		e.seen = scenario.Observations{History: checked.History, Linear: checked.Linear, Transactions: checked.Transactions}
 		e.Add(&checked.Case)
+		e.RequireReadBack(checked.History)
 	}
 }

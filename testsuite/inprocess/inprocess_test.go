@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
 )
 
 func TestMain(m *testing.M) {
@@ -37,6 +38,7 @@ func smallPlan(faults ...plan.Fault) *plan.Plan {
 	for at := time.Duration(0); at < p.HealAt; at += 50 * time.Millisecond {
 		p.Operations = append(p.Operations, plan.Operation{At: at, Client: 1, Kind: history.Put, Key: "k", Value: fmt.Sprint("v", at)})
 	}
+	canaries.Workload.Add(p, canaries.Canary{Client: 1, Key: "canary"})
 	return p
 }
 

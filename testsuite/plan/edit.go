@@ -5,11 +5,14 @@ import (
 	"time"
 )
 
-// StartTimes yields the start time of every operation and of every item of a workload.
+// StartTimes yields the start time of every operation, lull and item of a workload.
 func (p *Plan) StartTimes(yield func(at *time.Duration) bool) {
 	var all []*time.Duration
 	for i := range p.Operations {
 		all = append(all, &p.Operations[i].At)
+	}
+	for i := range p.Lulls {
+		all = append(all, &p.Lulls[i].At)
 	}
 	for s := range Workloads[section] {
 		all = append(all, s.startTimes(p)...)

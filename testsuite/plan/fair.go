@@ -9,6 +9,7 @@ import (
 func (p *Plan) Clone() *Plan {
 	c := *p
 	c.Settings.Priorities = slices.Clone(p.Settings.Priorities)
+	c.Lulls = slices.Clone(p.Lulls)
 	c.StayDead = slices.Clone(p.StayDead)
 	c.Operations = slices.Clone(p.Operations)
 	for i := range c.Operations {

@@ -8,13 +8,21 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-// Swarm returns the plan of Draw or DrawSharded, plus the workloads of the stage SwarmOnly.
-func Swarm(seed uint64, sharded bool) *Plan { return SwarmWithout(seed, sharded) }
+// Swarm returns the plan of Draw or DrawSharded, plus the workloads of the later stages.
+func Swarm(seed uint64, sharded bool) *Plan { return Unfinished(seed, sharded).Finish() }
 
-// SwarmWithout is like Swarm, but leaves out the named workloads of the stage SwarmOnly.
-func SwarmWithout(seed uint64, sharded bool, names ...string) *Plan {
+// Unfinished is like Swarm, but leaves out the stage Last and the named workloads of the stage
+// SwarmOnly. The caller may change the faults, and then calls Finish.
+func Unfinished(seed uint64, sharded bool, without ...string) *Plan {
 	p := drawCluster(seed, sharded)
-	p.drawWorkloads(SwarmOnly, names...)
+	p.drawWorkloads(SwarmOnly, without...)
+	return p
+}
+
+// Finish sorts the faults of a plan, draws the workloads of the stage Last, and returns the plan.
+func (p *Plan) Finish() *Plan {
+	p.SortFaults()
+	p.drawWorkloads(Last)
 	return p
 }
 
@@ -31,7 +39,7 @@ func (p *Plan) sound() bool { return p.Validate() == nil && p.Fair() == nil }
 // DrawFocused returns a plan with many faults, mostly of one class. It finds bugs that need several
 // similar faults in a row.
 func DrawFocused(seed uint64, sharded bool) *Plan {
-	p := Swarm(seed, sharded)
+	p := Unfinished(seed, sharded)
 	s := netsim.NewStream(seed, "focused")
 	class := Pick(s, Classes()...)
 	spares := p.Spares
@@ -56,9 +64,9 @@ func DrawFocused(seed uint64, sharded bool) *Plan {
 	return p.orSwarm(seed, sharded)
 }
 
-// orSwarm returns the plan with its faults sorted, or the plan of Swarm if it is not sound.
+// orSwarm returns the finished plan, or the plan of Swarm if it is not sound.
 func (p *Plan) orSwarm(seed uint64, sharded bool) *Plan {
-	p.SortFaults()
+	p.Finish()
 	if sharded {
 		p.spareDriver()
 	}
@@ -98,7 +106,7 @@ const maxChangePoints = 6
 // depends on d, not on the length of the run. Burckhardt et al. 2010 ("A Randomized Scheduler with
 // Probabilistic Guarantees of Finding Bugs") do this to threads.
 func DrawRanked(seed uint64, sharded bool) *Plan {
-	p := Swarm(seed, sharded)
+	p := Unfinished(seed, sharded)
 	s := netsim.NewStream(seed, "ranked")
 	if s.IntN(2) == 0 {
 		p.Faults = slices.DeleteFunc(p.Faults, func(Fault) bool { return s.IntN(3) != 0 })

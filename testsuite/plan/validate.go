@@ -33,6 +33,8 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan: heal_at is negative")
 	case p.Overtime < 0:
 		return fmt.Errorf("plan: overtime is negative")
+	case slices.ContainsFunc(p.Lulls, func(l Lull) bool { return l.At < 0 || l.For < 0 }):
+		return fmt.Errorf("plan: the start or the length of a lull is negative")
 	case min(p.Costs.LinkBytesPerSecond, p.Costs.ClientBytesPerSecond, p.Costs.DiskBytesPerSecond) < 0 || p.Costs.Record < 0:
 		return fmt.Errorf("plan: costs must not be negative")
 	}

@@ -37,6 +37,8 @@ const (
 	AfterFaults
 	// SwarmOnly is for workloads that Swarm adds to a finished plan.
 	SwarmOnly
+	// Last is for workloads that are drawn around the final faults of a plan (Plan.Finish).
+	Last
 )
 
 // Edit is one way to make a plan smaller or simpler.
@@ -117,9 +119,9 @@ func (p *Plan) drawWorkloads(stage Stage, except ...string) {
 func DrawWith(name string, seed uint64, sharded bool) *Plan {
 	for w := range Workloads[Workload] {
 		if e, ok := w.(Ensurer); ok && w.Name() == name {
-			p := Swarm(seed, sharded)
+			p := Unfinished(seed, sharded)
 			e.Ensure(p)
-			return p
+			return p.Finish()
 		}
 	}
 	panic(fmt.Sprintf("plan: no workload named %q can be added to every plan", name))

@@ -168,6 +168,7 @@ func TestInconclusiveVerdictsSayWhatToDo(t *testing.T) {
 	require.Equal(t, []string{
 		"No client request was answered: write or read a key first.",
 		"\"slow-disk\" had no effect yet: let more time pass, or write something meanwhile.",
+		"No write was at risk: write a key before a fault, and leave it unchanged afterwards.",
 	}, rec.Verdict.Reasons)
 }
 

@@ -9,8 +9,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/kv/placement"
-	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -20,10 +18,9 @@ func (r *Recording) addVerdict(v *verdict.Verdict, findings []linear.Finding, h 
 	r.Verdict = Verdict{Outcome: string(v.Outcome), Meaning: meanings[v.Outcome]}
 	for _, bad := range v.Violations {
 		first, _, _ := strings.Cut(bad.Message, "\n")
-		first = strings.ReplaceAll(first, fmt.Sprintf("group %d", uint64(placement.MetaGroup)), "the "+metadata+" group")
 		out := Violation{
 			At: bad.At / 1000, Oracle: bad.Oracle, Promise: report.Property(bad.Oracle), Message: first, Group: bad.Group,
-			Node: int(raft.ReplicaID(bad.Node).Node()),
+			Node: int(bad.Node),
 		}
 		if bad.Oracle == linear.Oracle && len(findings) > 0 {
 			out.explain(&findings[0], h)
@@ -54,6 +51,9 @@ func advise(result *run.Result) (reasons []string) {
 		text := fmt.Sprintf("The counter %q is too low, although %s.", q.Counter, q.Because)
 		if i := slices.IndexFunc(faults, func(f plan.Fault) bool { return f.Kind.RequiredCounter() == q.Counter }); i >= 0 {
 			text = fmt.Sprintf("%q had no effect yet: let more time pass, or write something meanwhile.", faults[i].Kind.Name)
+		}
+		if q.Counter == run.CounterReadBack {
+			text = "No write was at risk: write a key before a fault, and leave it unchanged afterwards."
 		}
 		reasons = append(reasons, text)
 	}

@@ -27,7 +27,7 @@ func course(t *testing.T, kind plan.FaultKind, describe func(*cluster.Cluster) s
 			texts = append(texts, text)
 		}
 	}})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 	return strings.Join(texts, " > ")
 }
 
@@ -127,7 +127,7 @@ func TestMovesDoNotWaitForReports(t *testing.T) {
 			finished = now
 		}
 	}})
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 	require.Greater(t, finished, f.At)
 	require.Less(t, finished-f.At, 8*every)
 }

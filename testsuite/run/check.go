@@ -53,7 +53,8 @@ func (r *runner) check(bounds linear.Options) *Result {
 	r.collect(h)
 	c.Requirements = r.requirements() // which makes counters
 	c.Evidence = r.evidence
-	res.Verdict, res.Undecided, res.Requirements = verdict.Judge(c), c.Undecided, c.Requirements
+	RequireReadBack(&c, h.Operations, r.nemesis.effectivePeriods())
+	res.Verdict, res.Undecided, res.Requirements = Judge(c), c.Undecided, c.Requirements
 	return res
 }
 

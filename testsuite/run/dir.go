@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -72,6 +73,30 @@ func (r *Result) Write(dir string) error {
 		}
 	}
 	return WriteFiles(dir, File{ReportFile, func(w io.Writer) error { return r.WriteReport(w, dir, log, pictures) }})
+}
+
+// VacantDir returns the directory in which to save a run: dir, or if that holds another failure,
+// the first of dir-2, dir-3 and so on that does not. v is the verdict of the run, or nil if it is
+// not known yet.
+func VacantDir(dir string, v *verdict.Verdict) string {
+	candidate := dir
+	for n := 2; holdsOtherFailure(candidate, v); n++ {
+		candidate = fmt.Sprintf("%s-%d", dir, n)
+	}
+	return candidate
+}
+
+func holdsOtherFailure(dir string, v *verdict.Verdict) bool {
+	f, err := os.Open(filepath.Join(dir, "verdict.json"))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	saved, err := verdict.Decode(f)
+	if err != nil || Sound(&saved) {
+		return false
+	}
+	return v == nil || !slices.Equal(saved.Reasons, v.Reasons)
 }
 
 // File is one file of a run's directory.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -44,4 +45,25 @@ func TestPlansOfSimulatedAndLiveRunsAreRead(t *testing.T) {
 		require.Equal(t, c.hash, hash)
 		require.Equal(t, quiet(plan.Fault{Kind: plan.Kill, Targets: []int{1}}).Seed, p.Seed)
 	}
+}
+
+// Goal: a failed run is not overwritten by another one. Method: save runs with the same name.
+func TestAFailedRunKeepsItsDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "seed-1")
+	save := func(messages ...string) string {
+		c := verdict.Case{}
+		for _, message := range messages {
+			c.Violations = append(c.Violations, *verdict.Violationf("rules", "vote", "%s", message))
+		}
+		v := verdict.Judge(c)
+		chosen := VacantDir(dir, &v)
+		require.NoError(t, WriteFiles(chosen, File{"verdict.json", v.Encode}))
+		return chosen
+	}
+	require.Equal(t, dir, save())
+	require.Equal(t, dir, save("first"))
+	require.Equal(t, dir+"-2", save("second"))
+	require.Equal(t, dir, save("first"))
+	require.Equal(t, dir+"-3", save())
+	require.Equal(t, dir+"-3", VacantDir(dir, nil))
 }

@@ -20,4 +20,7 @@
 //	RUN-6  If the plan has Overtime, a kind of fault that had no effect is repeated, and healing is
 //	       postponed until it has one, by at most that time. Nothing after healing counts as an
 //	       effect. A plan without Overtime runs exactly the faults that it lists.
+//	RUN-7  A run is vacuous unless it would have noticed the loss of some write: that write was
+//	       acknowledged, a fault that took effect was active afterwards, and a later operation saw
+//	       its value. In-process and live runs have the same rule.
 package run

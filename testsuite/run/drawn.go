@@ -50,11 +50,12 @@ func (r *runner) chances() []chance {
 	losesPower := slices.ContainsFunc(r.plan.Faults, func(f plan.Fault) bool {
 		return f.Kind == plan.PowerLoss || f.Kind == plan.Fuse || f.Kind == plan.Blackout
 	})
+	exposed := float64(w.Offered - r.nemesis.lulls.offered)
 	return []chance{
-		{"message loss", n.Loss > 0, w.DroppedLoss, n.Loss * float64(w.Offered)},
+		{"message loss", n.Loss > 0, w.DroppedLoss, n.Loss * exposed},
 		{"message duplication", n.Duplicate > 0, w.Duplicated, n.Duplicate * (1 - n.Loss) * float64(w.OfferedNodes)},
 		{"message reordering", !n.FIFO && n.DelayJitter > 0, w.Reordered, 0},
-		{"slow messages", n.Tail > 0, w.TailDelays, n.Tail * (1 - n.Loss) * float64(w.Offered)},
+		{"slow messages", n.Tail > 0, w.TailDelays, n.Tail * (1 - n.Loss) * exposed},
 		{"fsync stalls", k.StallChance > 0, w.FsyncStalls, k.StallChance * float64(d.logWrites)},
 		{"loss of unsynced writes", losesPower, w.LostWrites + w.TornWrites, 0},
 		{"torn writes", losesPower, w.TornSectors + w.TornWrites, 0},

@@ -38,12 +38,24 @@ func (n *nemesis) sent(m *netsim.Message) {
 // only for its group.
 func (n *nemesis) count(a *plan.ActiveFault, effects uint64) {
 	n.observer.ended(a, effects)
+	if effects > 0 {
+		n.effective = append(n.effective, Period{Begin: int64(n.beganAt[a]), End: int64(n.world.Now())})
+	}
 	if effects > 0 && (a.Kind.Steps == nil || a.Seen > 0) {
 		n.evidence.Add(a.Kind.Counter(), 1)
 	}
 	if group := a.Kind.Group(); group != "" && effects > 0 {
 		n.evidence.Add(group, 1)
 	}
+}
+
+// effectivePeriods returns when the faults that took effect were active. In a plan without faults,
+// the whole time until healing counts, with its message loss, delays and load.
+func (n *nemesis) effectivePeriods() []Period {
+	if len(n.plan.Faults) == 0 {
+		return []Period{{End: int64(n.healedAt)}}
+	}
+	return n.effective
 }
 
 // acknowledged is called for each successful operation.

@@ -24,7 +24,7 @@ func TestLateMessagesAndReadsTakeEffect(t *testing.T) {
 		p.Quirks = quirks
 		require.NoError(t, p.Validate())
 		r := Execute(p, Options{})
-		require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%s: %v", quirk, r.Verdict.Reasons)
+		require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%s: %v", quirk, r.Verdict.Reasons)
 		require.Zero(t, without.Verdict.Evidence.Count(quirk.Counter()), "%s", quirk)
 		require.Positive(t, r.Verdict.Evidence.Count(quirk.Counter()), "%s", quirk)
 		require.NotEqual(t, without.TraceHash, r.TraceHash, "%s", quirk)

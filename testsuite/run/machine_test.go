@@ -78,7 +78,7 @@ func looks(t *testing.T, p *plan.Plan, look func(now time.Duration, during bool,
 	v := Execute(p, Options{LookEvery: 5 * time.Millisecond, Look: func(now time.Duration, c *cluster.Cluster) {
 		look(now, now >= f.At && now < f.At+f.For, c)
 	}}).Verdict
-	require.Equal(t, verdict.Pass, v.Outcome, "%v", v.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&v), "%v", v.Reasons)
 	require.EqualValues(t, 1, v.Evidence.Count(f.Kind.Counter()))
 }
 

@@ -26,10 +26,15 @@ type nemesis struct {
 	atlas                            *plan.Atlas
 	operator                         *operator
 	repeater                         *repeater
+	lulls                            lulls
 	// placing are requests for changes of nodes that are not recorded yet.
 	placing map[*plan.ActiveFault]*nodeRequests
 	// replicaRequests are all requests for a number of replicas so far.
 	replicaRequests []*replicaRequest
+
+	// beganAt has the start of each fault, and effective the periods of those that took effect.
+	beganAt   map[*plan.ActiveFault]env.Instant
+	effective []Period
 
 	healed   bool
 	healedAt time.Duration
@@ -38,6 +43,9 @@ type nemesis struct {
 	// inert kinds do nothing; a run with such a fault must be inconclusive.
 	inert map[plan.FaultKind]bool
 }
+
+// CounterLeadersKilled counts the faults that ended the process of a leader at once.
+const CounterLeadersKilled = "leaders killed"
 
 // FaultBegan is a fault that began.
 type FaultBegan struct {
@@ -51,6 +59,7 @@ func newNemesis(r *runner) *nemesis {
 	n := &nemesis{
 		runner: r, atlas: plan.NewAtlas(r.plan), placing: make(map[*plan.ActiveFault]*nodeRequests), served: make(map[plan.FaultKind]int64),
 		failing: make(map[int]bool), damaged: make(map[int]bool), forced: make(map[int]bool), joined: make(map[int]bool),
+		beganAt: make(map[*plan.ActiveFault]env.Instant),
 	}
 	n.operator = newOperator(r.world, r.plan, r.cluster, n.atlas)
 	n.repeater = newRepeater(n)
@@ -59,6 +68,7 @@ func newNemesis(r *runner) *nemesis {
 
 func (n *nemesis) schedule() {
 	n.scheduleUpgrade()
+	n.lulls.schedule()
 	for i := range n.plan.Faults {
 		f := &n.plan.Faults[i]
 		if f.At < n.plan.HealAt {
@@ -98,8 +108,13 @@ func (n *nemesis) start(f *plan.Fault, concerned int) *plan.ActiveFault {
 		n.began(FaultBegan{At: time.Duration(n.world.Now()), Fault: f, Target: a.Target})
 	}
 	n.active = append(n.active, a)
+	n.beganAt[a] = n.world.Now()
 	n.observer.began(a)
+	wasLeader := a.Target != 0 && a.Target == n.leaderFor(f)
 	n.carryOut(a)
+	if wasLeader && f.Kind.Class == plan.ClassProcess && !a.Process.Alive() {
+		n.evidence.Add(CounterLeadersKilled, 1)
+	}
 	if !n.lasts(a) {
 		n.world.After(f.For, func() { n.end(a) })
 	}
@@ -167,6 +182,7 @@ func (n *nemesis) repairDisk(a *plan.ActiveFault, effects uint64) {
 // heal ends all faults and restarts the nodes.
 func (n *nemesis) heal() {
 	n.healed, n.healedAt = true, time.Duration(n.world.Now())
+	n.lulls.set(false)
 	n.drawn = n.drawnSoFar()
 	n.observer.healed()
 	for len(n.active) > 0 {

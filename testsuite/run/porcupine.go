@@ -12,18 +12,23 @@ import (
 // OraclePorcupine requires that Porcupine and checker/linear agree on each key.
 const OraclePorcupine = "porcupine"
 
-// Names of the counters of keys, by whether Porcupine has reached a verdict within its budget.
+// Names of the counters of keys and operations, by whether Porcupine has reached a verdict within
+// its budget. The operations are only those on keys with several writes.
 const (
-	CounterDecided   = "keys that Porcupine decided"
-	CounterUndecided = "keys that Porcupine left undecided"
+	CounterDecided             = "keys that Porcupine decided"
+	CounterUndecided           = "keys that Porcupine left undecided"
+	CounterDecidedOperations   = "contended operations that Porcupine decided"
+	CounterUndecidedOperations = "contended operations that Porcupine left undecided"
 )
 
-// AskPorcupine adds a second verdict on some operations to a case: the counts of keys, and a
+// AskPorcupine adds a second verdict on some operations to a case: its counters, and a
 // violation for each direction in which Porcupine contradicts our findings on those operations.
 func AskPorcupine(c *verdict.Case, ops []history.Operation, ours []linear.Finding) {
 	theirs := crosscheck.Check(ops)
 	c.Evidence.Add(CounterDecided, int64(len(theirs.Accepted)+len(theirs.Rejected)))
 	c.Evidence.Add(CounterUndecided, int64(len(theirs.Undecided)))
+	c.Evidence.Add(CounterDecidedOperations, int64(theirs.Decided))
+	c.Evidence.Add(CounterUndecidedOperations, int64(theirs.Contended-theirs.Decided))
 
 	var onlyOurs, onlyTheirs []string
 	for _, f := range ours {

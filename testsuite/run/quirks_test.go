@@ -31,7 +31,7 @@ func TestEachQuirkTakesEffectAlone(t *testing.T) {
 		set(&p.Quirks)
 		require.NoError(t, p.Validate())
 		r := Execute(p, Options{})
-		require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%s: %v", quirk, r.Verdict.Reasons)
+		require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%s: %v", quirk, r.Verdict.Reasons)
 		for _, other := range cluster.AllQuirks() {
 			name := other.Counter()
 			require.Zero(t, without.Verdict.Evidence.Count(name), "%s", other)

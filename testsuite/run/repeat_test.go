@@ -31,12 +31,12 @@ func TestAFaultThatMissedIsRepeated(t *testing.T) {
 		{At: 311 * ms, For: ms, Kind: plan.Pause, Targets: []int{2}},
 	}
 	r, began := executeRecorded(t, p)
-	require.Equal(t, verdict.Vacuous, r.Verdict.Outcome)
+	require.Equal(t, verdict.Vacuous, outcomeOfFaults(&r.Verdict))
 	require.Len(t, began, 3)
 
 	p.Overtime = 5 * time.Second
 	r, began = executeRecorded(t, p)
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 	require.Len(t, began, 4, "the second kill missed too, but its kind had an effect")
 	require.Equal(t, plan.Pause, began[3].Fault.Kind)
 	require.Equal(t, p.HealAt, r.HealedAt)
@@ -52,12 +52,12 @@ func TestOvertimeHelpsOnlyFaultsThatWork(t *testing.T) {
 			p := suited(kind)
 			p.Faults[0].At, p.Overtime = p.HealAt-time.Microsecond, 10*time.Second
 			r, _ := executeRecorded(t, p)
-			require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+			require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 			require.Less(t, r.HealedAt, p.HealAt+p.Overtime)
 
 			p.Overtime = 1500 * time.Millisecond
 			idle := execute(p, Options{}, sabotage{kinds: map[plan.FaultKind]bool{kind: true}}, nil)
-			require.Equal(t, verdict.Vacuous, idle.Verdict.Outcome, "%v", idle.Verdict.Reasons)
+			require.Equal(t, verdict.Vacuous, outcomeOfFaults(&idle.Verdict), "%v", idle.Verdict.Reasons)
 			require.InDelta(t, p.HealAt+p.Overtime, idle.HealedAt, float64(p.Settings.ElectionTimeout))
 		})
 	}
@@ -69,11 +69,11 @@ func TestAChangeInOvertimeIsInterrupted(t *testing.T) {
 	p := suited(plan.AddNode)
 	p.Faults = append([]plan.Fault{{At: 200 * time.Millisecond, For: p.HealAt, Kind: plan.Blackout}}, p.Faults...)
 	r, _ := executeRecorded(t, p)
-	require.Equal(t, verdict.Vacuous, r.Verdict.Outcome)
+	require.Equal(t, verdict.Vacuous, outcomeOfFaults(&r.Verdict))
 
 	p.Overtime = 10 * time.Second
 	r, began := executeRecorded(t, p)
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 	require.EqualValues(t, 1, r.Verdict.Evidence.Count(plan.AddNode.Counter()))
 	require.EqualValues(t, 2, r.Verdict.Evidence.Count(plan.Blackout.Counter()))
 	require.Greater(t, began[len(began)-1].At, p.HealAt)
@@ -86,11 +86,11 @@ func TestOvertimeFinishesAnUpgradeForAChange(t *testing.T) {
 	p := suited(plan.Retire)
 	p.Upgrade = &plan.Upgrade{At: []time.Duration{ms, ms, ms}, RaiseAt: time.Second, Back: 2, BackAt: 2 * ms}
 	r, _ := executeRecorded(t, p)
-	require.Equal(t, verdict.Vacuous, r.Verdict.Outcome)
+	require.Equal(t, verdict.Vacuous, outcomeOfFaults(&r.Verdict))
 
 	p.Overtime = 8 * time.Second
 	r, _ = executeRecorded(t, p)
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 }
 
 // Goal: a change of nodes is applied to a node that the cluster knows. Method: a new weight for a
@@ -99,7 +99,7 @@ func TestAChangeOfNodesAvoidsSparesThatNeverJoin(t *testing.T) {
 	p := suited(plan.Reweight)
 	p.Faults[0].Targets, p.Overtime = []int{4}, time.Second
 	r, began := executeRecorded(t, p)
-	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+	require.Equal(t, verdict.Pass, outcomeOfFaults(&r.Verdict), "%v", r.Verdict.Reasons)
 	require.Equal(t, 1, began[0].Target)
 }
 

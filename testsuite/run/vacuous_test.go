@@ -104,7 +104,7 @@ func TestEveryNemesisThatDoesNothingIsVacuous(t *testing.T) {
 			bites := mustPass(t, p, Options{}).Verdict
 			require.EqualValues(t, 1, bites.Evidence.Count(kind.Counter()))
 			idle := execute(p, Options{}, sabotage{kinds: map[plan.FaultKind]bool{kind: true}}, nil).Verdict
-			require.Equal(t, verdict.Vacuous, idle.Outcome, "%v", idle.Reasons)
+			require.Equal(t, verdict.Vacuous, outcomeOfFaults(&idle), "%v", idle.Reasons)
 			require.Zero(t, idle.Evidence.Count(kind.Counter()))
 		})
 	}
@@ -140,10 +140,10 @@ func TestEveryDrawThatDoesNothingIsVacuous(t *testing.T) {
 			c.ask(p)
 			counter := "draw " + name + " took effect"
 			bites := Execute(p, Options{}).Verdict
-			require.Equal(t, verdict.Pass, bites.Outcome, "%v", bites.Reasons)
+			require.Equal(t, verdict.Pass, outcomeOfFaults(&bites), "%v", bites.Reasons)
 			require.Positive(t, bites.Evidence.Count(counter))
 			idle := execute(p, Options{}, sabotage{world: c.no}, nil).Verdict
-			require.Equal(t, verdict.Vacuous, idle.Outcome, "%v", idle.Reasons)
+			require.Equal(t, verdict.Vacuous, outcomeOfFaults(&idle), "%v", idle.Reasons)
 			require.Zero(t, idle.Evidence.Count(counter))
 		})
 	}

@@ -8,6 +8,6 @@
 // and Result.Save writes the run to a directory.
 //
 // A plan means the same as in the simulation, or Result.Differences says what was left out or done
-// differently. Each kind of fault that the engine has an injector for must take effect, or the run
-// is inconclusive.
+// differently. Each kind of fault that the engine has an injector for must take effect, and the
+// clients must read back a write after a fault, or the run is inconclusive.
 package scenario

@@ -104,6 +104,12 @@ func (x *Executor) Run(ctx context.Context, beside ...func(context.Context)) {
 			x.record.Differently(f.Kind.Name, "without overtime, since real clients stop at the time of healing")
 		}
 	}
+	if len(x.plan.Faults) == 0 {
+		x.record.tookEffect(x.engine.Began) // The plan's network and load are all that it has.
+	}
+	if len(x.plan.Lulls) > 0 {
+		x.record.Skipped("lulls", "only the simulated network has them")
+	}
 	x.engine.Logf("HEALED")
 	x.engine.Event(events.Event{Kind: events.Healed})
 	x.engine.Heal(ctx)
@@ -197,19 +203,21 @@ func (x *Executor) inject(ctx, attack context.Context, planned *plan.Fault) (hit
 	x.engine.Logf("FAULT %d: %s", f.Number, f.Describe(f.Target))
 	x.engine.Event(events.Event{Kind: kind, Fault: f.Number, Name: f.Kind.Name, Targets: f.Hits(f.Target)})
 	x.active.Add(1)
+	began := time.Now()
 	injector(ctx, f)
 	x.active.Add(-1)
-	x.ended(f)
+	x.ended(f, began)
 	return f.Target, f.skipped.Load()
 }
 
 // ended counts the effects of a fault.
-func (x *Executor) ended(f *Fault) {
+func (x *Executor) ended(f *Fault, began time.Time) {
 	effects := f.Effects()
 	x.engine.Logf("FAULT %d (%s) is over, effects: %d", f.Number, f.Kind, effects)
 	x.engine.Event(events.Event{Kind: events.FaultEnd, Fault: f.Number, Name: f.Kind.Name, Count: uint64(effects)})
 	switch {
 	case effects > 0:
+		x.record.tookEffect(began)
 		x.record.Count(f.Kind.Counter(), 1)
 		if group := f.Kind.Group(); group != "" {
 			x.record.Count(group, 1)

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Differences lists how a run deviates from its plan. Each entry begins with the part of the plan
@@ -31,6 +34,8 @@ type Record struct {
 	mu          sync.Mutex
 	found       verdict.Case
 	differences Differences
+	// effective has the periods of the faults that took effect.
+	effective []run.Period
 }
 
 // Violate records a violation, unless its fingerprint is known.
@@ -82,6 +87,21 @@ func (r *Record) counted(name string) int64 {
 	return r.found.Evidence.Count(name)
 }
 
+// tookEffect records that a fault which began at a time, and has just ended, took effect.
+func (r *Record) tookEffect(began time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.effective = append(r.effective, run.Period{Begin: began.UnixNano(), End: time.Now().UnixNano()})
+}
+
+// RequireReadBack makes the run inconclusive unless its history shows that the loss of a write
+// would have been noticed (RUN-7). Call it after the Executor has healed the cluster.
+func (r *Record) RequireReadBack(h *history.History) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	run.RequireReadBack(&r.found, h.Operations, r.effective)
+}
+
 // Skipped lists a part of the plan that the run does not execute.
 func (r *Record) Skipped(part, why string) { r.note(Differences{Skipped: []string{part + ": " + why}}) }
 
@@ -100,5 +120,5 @@ func (r *Record) note(d Differences) {
 func (r *Record) Judge() (verdict.Verdict, Differences) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return verdict.Judge(r.found), r.differences.union(Differences{})
+	return run.Judge(r.found), r.differences.union(Differences{})
 }

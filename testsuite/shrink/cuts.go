@@ -37,6 +37,9 @@ func cuts() []pass {
 	for w := range plan.Workloads[plan.Workload] {
 		passes = append(passes, passesOf(w.Cuts())...)
 	}
+	passes = append(passes, pass{"drop lulls", func(p *plan.Plan) int { return len(p.Lulls) }, func(p *plan.Plan, from, to int) {
+		p.Lulls = slices.Delete(p.Lulls, from, to)
+	}})
 	return append(passes, pass{"restart dead nodes", func(p *plan.Plan) int { return len(p.StayDead) }, func(p *plan.Plan, from, to int) {
 		p.StayDead = slices.Delete(p.StayDead, from, to)
 	}})

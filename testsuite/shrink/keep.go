@@ -11,8 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// TestFile is the name of the Go test in the directory of a shrunk run.
-const TestFile = "shrunk_test.go"
+// TestFile is the name of the Go test in the directory of a shrunk run. The test fails, and its
+// suffix keeps `go test ./...` from finding it there.
+const TestFile = "shrunk_test.go.txt"
 
 // Write saves the result in a directory as run.Result.Write does, with story.txt, shrink.json (the
 // search) and a Go test. Mutant is the program's planted bug, "" if there is none.
@@ -41,7 +42,7 @@ func writeReplay(w io.Writer, dir, mutant string) error {
 			"    go run ./cmd/holdfast sim shrink --mutant %s --runs 0 %s\n\nWithout the bug it has no violation, but may be too small to pass:\n\n    go run ./cmd/holdfast sim replay %s\n",
 			mutant, mutant, filepath.Join(dir, "plan.json"), filepath.Join(dir, "plan.json"))
 	}
-	text += fmt.Sprintf("\nAs a test of the source tree:\n\n    cp %s testsuite/ && go test ./testsuite -run '^TestShrunk'\n", filepath.Join(dir, TestFile))
+	text += fmt.Sprintf("\nAs a test of the source tree:\n\n    cp %s testsuite/shrunk_test.go && go test ./testsuite -run '^TestShrunk'\n", filepath.Join(dir, TestFile))
 	_, err := io.WriteString(w, text)
 	return err
 }

@@ -10,25 +10,31 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-// outcomes are the numbers of operations or of transactions.
-type outcomes struct{ acknowledged, failed, unknown int64 }
+// outcomes are the numbers of operations or of transactions. Those that never left their client
+// are not among the failed ones, or in the total.
+type outcomes struct{ acknowledged, failed, unknown, neverSent int64 }
 
 // outcomesOf reads the counters of a noun. The checkers separate their names by a period, and the
 // simulation by a space.
 func outcomesOf(e *verdict.Evidence, noun string) outcomes {
 	of := func(outcome string) int64 { return e.Count(noun+"."+outcome) + e.Count(noun+" "+outcome) }
-	return outcomes{of("acknowledged"), of("failed"), of("unknown")}
+	neverSent := of("never sent")
+	return outcomes{of("acknowledged"), of("failed") - neverSent, of("unknown"), neverSent}
 }
 
 func (o outcomes) total() int64 { return o.acknowledged + o.failed + o.unknown }
 
 // String returns "" if there are none.
 func (o outcomes) String() string {
-	if o.total() == 0 {
+	if o.total()+o.neverSent == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s checked: %s acknowledged, %s failed, %s with an unknown outcome",
+	text := fmt.Sprintf("%s checked: %s acknowledged, %s failed, %s with an unknown outcome",
 		number(o.total()), number(o.acknowledged), number(o.failed), number(o.unknown))
+	if o.neverSent > 0 {
+		text += fmt.Sprintf("; %s more never left the client", number(o.neverSent))
+	}
+	return text
 }
 
 // faultsOf returns the kinds of faults that took effect, the most frequent first.
@@ -93,4 +99,27 @@ func number(n int64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
+}
+
+// Width is the number of columns that summaries use. With the indentation of `go test -v`, they fit
+// a terminal of 80.
+const Width = 76
+
+// Wrap breaks a line at spaces, so that it fits Width. The first line begins with prefix, and the
+// others are indented as far.
+func Wrap(prefix, text string) string {
+	var lines []string
+	line := prefix
+	for word := range strings.FieldsSeq(text) {
+		switch {
+		case len(line) == len(prefix):
+			line += word
+		case len(line)+1+len(word) <= Width:
+			line += " " + word
+		default:
+			lines = append(lines, line)
+			line = strings.Repeat(" ", len(prefix)) + word
+		}
+	}
+	return strings.Join(append(lines, line), "\n")
 }

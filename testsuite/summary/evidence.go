@@ -11,13 +11,14 @@ import (
 // shownKinds is how many kinds of faults or limits a line names.
 const shownKinds = 4
 
-// Evidence summarizes the evidence of many runs in about ten lines. Topics of which the runs have
+// Evidence summarizes the evidence of many runs in about ten topics. Topics of which the runs have
 // no evidence are left out.
 func Evidence(e *verdict.Evidence) string {
 	var lines []string
 	for _, topic := range []struct{ name, text string }{
 		{"operations", outcomesOf(e, "operations").String()},
 		{"transactions", outcomesOf(e, "transactions").String()},
+		{"writes", readBack(e)},
 		{"Porcupine", porcupine(e)},
 		{"features", counters(e, "events of watches", "increments acknowledged", "keys expired", "locks taken", "backups restored")},
 		{"faults", faults(e)},
@@ -28,7 +29,7 @@ func Evidence(e *verdict.Evidence) string {
 		{"specification", steps(e)},
 	} {
 		if topic.text != "" {
-			lines = append(lines, fmt.Sprintf("  %-14s %s", topic.name, topic.text))
+			lines = append(lines, Wrap(fmt.Sprintf("  %-14s ", topic.name), topic.text))
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -44,11 +45,34 @@ func counters(e *verdict.Evidence, names ...string) string {
 	return list(positive, len(positive))
 }
 
+func readBack(e *verdict.Evidence) string {
+	if n := e.Count(run.CounterReadBack); n > 0 {
+		return number(n) + " were acknowledged before a fault, and read back after it"
+	}
+	return ""
+}
+
 func porcupine(e *verdict.Evidence) string {
-	if e.Count(run.CounterDecided)+e.Count(run.CounterUndecided) == 0 {
+	share := decidedShare(e)
+	if share == noShare {
 		return ""
 	}
-	return decidedKeys(e) + " decided"
+	return fmt.Sprintf("decided %s of the operations on keys with several writes, and left %s undecided",
+		share, count(e.Count(run.CounterUndecided), "key"))
+}
+
+// noShare is the decidedShare of runs in which no key has several writes.
+const noShare = "-"
+
+// decidedShare returns the share of the contended operations that Porcupine decided. It is rounded
+// down, so that 100 % means all.
+func decidedShare(e *verdict.Evidence) string {
+	decided := e.Count(run.CounterDecidedOperations)
+	all := decided + e.Count(run.CounterUndecidedOperations)
+	if all == 0 {
+		return noShare
+	}
+	return fmt.Sprintf("%d %%", 100*decided/all)
 }
 
 func faults(e *verdict.Evidence) string {

@@ -2,88 +2,81 @@ package summary
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
-	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// Run describes one run in a line. elapsed is the time that passed for the cluster.
-func Run(p *plan.Plan, v *verdict.Verdict, elapsed time.Duration) string {
-	cluster := count(int64(p.Nodes), "node")
-	if p.Sharded() {
-		cluster += ", " + count(int64(p.Sharding.Partitions), "partition")
-	}
-	faults := "no faults"
-	if kinds := faultsOf(&v.Evidence); len(kinds) > 0 {
-		faults = list(kinds, len(kinds))
-	}
-	if trials, _ := matching(&v.Evidence, "load trials with ", ""); len(trials) > 0 {
-		faults = "load trial with " + trials[0].Name
-	}
-	return fmt.Sprintf("seed %d: %s; %s in %v: %s; Porcupine decided %s; %s; %s", p.Seed, outcomeWithReason(v),
-		checked(&v.Evidence), elapsed.Round(100*time.Millisecond), linearizability(v), decidedKeys(&v.Evidence), cluster, faults)
+const rowFormat = "%5v  %-12s %5v %7v %6v %6v %10v %10v"
+
+// Header returns the first line of a table of runs.
+func Header() string {
+	return fmt.Sprintf(rowFormat, "seed", "verdict", "nodes", "faults", "ops", "ok", "read back", "Porcupine")
 }
 
-// Total describes a number of runs in a line. e is the sum of their evidence.
-func Total(runs int, e *verdict.Evidence) string {
-	return fmt.Sprintf("%s, %s, %s that took effect; Porcupine decided %s",
-		count(int64(runs), "run"), checked(e), count(sum(faultsOf(e)), "fault"), decidedKeys(e))
-}
+// Legend explains the columns of Header.
+const Legend = `  faults     faults that took effect
+  ops, ok    operations that left their client, and the acknowledged ones
+  read back  writes acknowledged before a fault, and read after it. Without
+             any, a run could not notice a lost write, and is inconclusive
+  Porcupine  share of contended operations that this second checker decided`
 
-// checked returns the numbers of operations and transactions.
-func checked(e *verdict.Evidence) string {
-	text := count(outcomesOf(e, "operations").total(), "operation")
-	if n := outcomesOf(e, "transactions").total(); n > 0 {
-		text += " and " + count(n, "transaction")
-	}
-	return text
-}
-
-// decidedKeys returns the share of keys that Porcupine decided, like "4 of 5 keys".
-func decidedKeys(e *verdict.Evidence) string {
-	decided := e.Count(run.CounterDecided)
-	return number(decided) + " of " + count(decided+e.Count(run.CounterUndecided), "key")
-}
-
-// outcomeWithReason also says what an inconclusive run has missed.
-func outcomeWithReason(v *verdict.Verdict) string {
-	if v.Outcome != verdict.Vacuous {
-		return Outcome(v.Outcome)
-	}
-	missed := make([]string, len(v.Reasons))
-	for i, reason := range v.Reasons {
-		missed[i] = reason
-		// Most reasons are about a fault without effect, which can be said more briefly.
-		if fault, _, found := strings.Cut(reason, " took effect is 0, "); found {
-			missed[i] = fault + " had no effect"
+// Row describes one run in a line of a table. For an inconclusive run, further lines say what it
+// has missed.
+func Row(p *plan.Plan, v *verdict.Verdict) string {
+	e := &v.Evidence
+	operations := outcomesOf(e, "operations")
+	lines := []string{fmt.Sprintf(rowFormat, p.Seed, outcome(v.Outcome), p.Nodes, sum(faultsOf(e)),
+		operations.total(), operations.acknowledged, e.Count(run.CounterReadBack), decidedShare(e))}
+	if v.Outcome == verdict.Vacuous {
+		for _, reason := range v.Reasons {
+			lines = append(lines, Wrap("       ", briefly(reason)))
 		}
 	}
-	return fmt.Sprintf("%s (%s)", Outcome(v.Outcome), strings.Join(missed, "; "))
+	return strings.Join(lines, "\n")
 }
 
-// Outcome names an outcome for people.
-func Outcome(o verdict.Outcome) string {
+// briefly shortens the usual reasons for an inconclusive run.
+func briefly(reason string) string {
+	if fault, _, found := strings.Cut(reason, " took effect is 0, "); found {
+		return fault + " had no effect"
+	}
+	if strings.HasPrefix(reason, run.CounterReadBack) {
+		return "no write was acknowledged before a fault and read back after it"
+	}
+	return reason
+}
+
+// outcome names an outcome for people.
+func outcome(o verdict.Outcome) string {
 	if o == verdict.Vacuous {
 		return "inconclusive"
 	}
 	return string(o)
 }
 
-// linearizability is the result of the check of a run's history.
-func linearizability(v *verdict.Verdict) string {
-	switch {
-	case slices.ContainsFunc(v.Violations, func(bad verdict.Violation) bool { return bad.Oracle == run.OraclePorcupine }):
-		return "the checkers DISAGREE"
-	case slices.ContainsFunc(v.Violations, func(bad verdict.Violation) bool { return bad.Oracle == linear.Oracle }):
-		return "NOT linearizable"
-	case slices.ContainsFunc(v.Reasons, func(reason string) bool { return strings.HasPrefix(reason, "not decided: ") }):
-		return "not decided"
-	default:
-		return "linearizable"
+// Total describes a number of runs in a sentence. e is the sum of their evidence.
+func Total(runs int, e *verdict.Evidence) string {
+	checked := count(outcomesOf(e, "operations").total(), "operation")
+	if n := outcomesOf(e, "transactions").total(); n > 0 {
+		checked += " and " + count(n, "transaction")
 	}
+	return fmt.Sprintf("%s, %s, %s that took effect, %s read back after a fault",
+		count(int64(runs), "run"), checked, count(sum(faultsOf(e)), "fault"), count(e.Count(run.CounterReadBack), "write"))
+}
+
+// WorthOpening reports whether a simulated run makes a good first report: a leader dies, the
+// cluster carries on with most operations, and Porcupine decides every key.
+func WorthOpening(p *plan.Plan, v *verdict.Verdict) bool {
+	// The timeline of more faults is hard to read.
+	const mostFaults = 30
+	e := &v.Evidence
+	operations := outcomesOf(e, "operations")
+	mostSucceed := 4*operations.acknowledged >= 3*(operations.total()+operations.neverSent)
+	failsOver := p.Nodes >= 3 && e.Count(run.CounterLeadersKilled) > 0
+	// The report of a run with a restore shows only the second cluster.
+	readable := p.Restored == nil && sum(faultsOf(e)) <= mostFaults
+	return v.Outcome == verdict.Pass && failsOver && mostSucceed && readable && e.Count(run.CounterUndecided) == 0
 }

@@ -2,14 +2,13 @@ package summary
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 func evidence() (e verdict.Evidence) {
@@ -17,40 +16,56 @@ func evidence() (e verdict.Evidence) {
 		verdict.CounterAcknowledged: 1200, "operations failed": 30, "operations.unknown": 4,
 		"fault kill took effect": 2, "fault split took effect": 7, "fault wipe took effect": 0, "disk faults took effect": 9,
 		"limit batch reached": 3, "limit history reached": 0, "leaders elected": 5, "specification step GrantVote": 1,
-		run.CounterDecided: 4, run.CounterUndecided: 1,
+		run.CounterDecided: 4, run.CounterUndecided: 1, run.CounterDecidedOperations: 999, run.CounterUndecidedOperations: 1,
+		workload.CounterNeverSent: 10, run.CounterReadBack: 52,
 	} {
 		e.Add(name, n)
 	}
 	return e
 }
 
-func TestRunSaysWhatWasDoneAndChecked(t *testing.T) {
-	p := &plan.Plan{Seed: 7, Nodes: 3, Sharding: &plan.Sharding{Partitions: 1}}
-	line := func(c verdict.Case) string {
+func TestRowSaysWhatWasDoneAndChecked(t *testing.T) {
+	row := func(c verdict.Case) string {
 		c.Evidence = evidence()
 		v := verdict.Judge(c)
-		return Run(p, &v, 8234*time.Millisecond)
+		return Row(&plan.Plan{Seed: 7, Nodes: 3}, &v)
 	}
-	require.Equal(t, "seed 7: pass; 1,234 operations in 8.2s: linearizable; Porcupine decided 4 of 5 keys; 3 nodes, 1 partition; 7 split, 2 kill", line(verdict.Case{}))
-	require.Contains(t, line(verdict.Case{Undecided: []string{"key a"}}), "unknown; 1,234 operations in 8.2s: not decided")
-	require.Contains(t, line(verdict.Case{Violations: []verdict.Violation{{Oracle: linear.Oracle}}}), ": NOT linearizable")
-	require.Contains(t, line(verdict.Case{Violations: []verdict.Violation{{Oracle: run.OraclePorcupine}}}), ": the checkers DISAGREE")
+	require.Equal(t, " seed  verdict      nodes  faults    ops     ok  read back  Porcupine", Header())
+	require.Equal(t, "    7  pass             3       9   1224   1200         52       99 %", row(verdict.Case{}))
 	missed := []verdict.Requirement{{Counter: "fault wipe took effect"}, {Counter: "audits", Because: "keys were written"}}
-	require.Contains(t, line(verdict.Case{Requirements: missed}),
-		"seed 7: inconclusive (fault wipe had no effect; audits is 0, needs at least 1: keys were written);")
+	require.Equal(t, `    7  inconclusive     3       9   1224   1200         52       99 %
+       fault wipe had no effect
+       audits is 0, needs at least 1: keys were written`, row(verdict.Case{Requirements: missed}))
 }
 
-func TestTotalHasRunsOperationsFaultsAndKeys(t *testing.T) {
+func TestTotalHasRunsOperationsFaultsAndWrites(t *testing.T) {
 	e := evidence()
-	require.Equal(t, "2 runs, 1,234 operations, 9 faults that took effect; Porcupine decided 4 of 5 keys", Total(2, &e))
+	require.Equal(t, "2 runs, 1,224 operations, 9 faults that took effect, 52 writes read back after a fault", Total(2, &e))
 }
 
-func TestEvidenceHasOneLineForEachTopic(t *testing.T) {
+func TestEvidenceHasEachTopicWithinTheWidth(t *testing.T) {
 	e := evidence()
-	require.Equal(t, `  operations     1,234 checked: 1,200 acknowledged, 30 failed, 4 with an unknown outcome
-  Porcupine      4 of 5 keys decided
+	require.Equal(t, `  operations     1,224 checked: 1,200 acknowledged, 20 failed, 4 with an
+                 unknown outcome; 10 more never left the client
+  writes         52 were acknowledged before a fault, and read back after it
+  Porcupine      decided 99 % of the operations on keys with several writes,
+                 and left 1 key undecided
   faults         9 took effect, of 2 kinds: 7 split, 2 kill
   raft           5 leaders elected
   limits         1 of 2 were reached; not history
   specification  1 step of 1 kind checked`, Evidence(&e))
+}
+
+func TestARunIsWorthOpeningIfALeaderDiesAndAllIsDecided(t *testing.T) {
+	worth := func(changes map[string]int64) bool {
+		v := verdict.Verdict{Outcome: verdict.Pass, Evidence: evidence()}
+		for name, n := range changes {
+			v.Evidence.Add(name, n)
+		}
+		return WorthOpening(&plan.Plan{Nodes: 3}, &v)
+	}
+	require.True(t, worth(map[string]int64{run.CounterLeadersKilled: 1, run.CounterUndecided: -1}))
+	require.False(t, worth(map[string]int64{run.CounterLeadersKilled: 1}))
+	require.False(t, worth(map[string]int64{run.CounterUndecided: -1}))
+	require.False(t, worth(map[string]int64{run.CounterLeadersKilled: 1, run.CounterUndecided: -1, "operations failed": 1000}))
 }

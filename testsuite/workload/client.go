@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -125,4 +126,19 @@ func ErrorOf(d *core.Completion) error {
 		return nil
 	}
 	return d.Err
+}
+
+// CounterNeverSent counts those of the failed operations of the history that never left their
+// client, and so have tested nothing in the cluster.
+const CounterNeverSent = "operations never sent"
+
+// blockedMessages describe operations that waited for another request of their client. The attempts
+// in their errors are those of that request.
+var blockedMessages = []string{"cannot open a session", "no node returned the routing table"}
+
+// NeverSent reports whether err is the error of an operation that failed while it was still waiting
+// in its client.
+func NeverSent(err error) bool {
+	e, ok := errors.AsType[*core.Error](err)
+	return ok && e.Outcome == core.Failed && (e.Attempts == 0 || slices.Contains(blockedMessages, e.Message))
 }

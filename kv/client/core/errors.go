@@ -80,7 +80,8 @@ type Error struct {
 	// Rejection is the node's reason code if a node rejected the operation as invalid, or
 	// WAITED_TOO_LONG.
 	Rejection kvpb.Reason
-	// Attempts is the number of times the operation was sent.
+	// Attempts is the number of times the operation was sent. If it timed out waiting for a session
+	// or the routing table, it counts the requests for those.
 	Attempts int
 	// LastCode, LastMessage and LastEndpoint describe the last response that did not end the
 	// operation. LastEndpoint is -1 if there was no such response.

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
@@ -32,6 +33,7 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	drawWorkloads(p, "")
 	drawShellFaults(p)
 	drawSpeedFaults(p)
+	p.Finish()
 	if p.Restored != nil {
 		p.Restored = DrawRegisters(p.Restored.Seed, p.Restored.Sharded())
 		drawWorkloads(p.Restored, backups.Workload.Name())
@@ -42,6 +44,9 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	return mustBeValid(p)
 }
 
+// addedCanaries is the number of canaries of AddWorkloads.
+const addedCanaries = 64
+
 // AddWorkloads adds all workloads to a plan from DrawRegisters, but no faults and no second
 // cluster.
 func AddWorkloads(p *plan.Plan) {
@@ -51,6 +56,8 @@ func AddWorkloads(p *plan.Plan) {
 	for _, w := range all.Workloads {
 		ensure(p, s, w, 100)
 	}
+	// Without faults there is no gap for the canaries.
+	canaries.Workload.Schedule(p, s, addedCanaries, 0, p.HealAt/2)
 	p.Faults, p.Restored = faults, nil
 }
 
@@ -71,7 +78,7 @@ func drawWorkloads(p *plan.Plan, except string) {
 	faults, s := p.Faults, netsim.NewStream(p.Seed, "live/workloads")
 	p.Faults = slices.Clone(faults)
 	for _, w := range all.Workloads {
-		if s.IntN(3) != 0 && w.Name() != except {
+		if w.Stage() != plan.Last && s.IntN(3) != 0 && w.Name() != except {
 			ensure(p, s, w, attempts)
 		}
 	}
@@ -86,7 +93,7 @@ func drawWorkloads(p *plan.Plan, except string) {
 // DrawRegisters is like Draw, but the plan only has operations on registers, which every store can
 // execute.
 func DrawRegisters(seed uint64, sharded bool) *plan.Plan {
-	p := plan.Swarm(seed, sharded)
+	p := plan.Unfinished(seed, sharded)
 	if sharded {
 		h := p.Sharding
 		h.Replicas, h.Weights, h.Zones, h.DeafSpare, h.StayDeaf = 3, nil, nil, false, false

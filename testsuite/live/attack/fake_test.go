@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,9 +37,14 @@ func newActed() *acted {
 	return &acted{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}, registers: map[string]history.Result{}}
 }
 
-// playFake plays a plan to a fake store in virtual time. It adds a client that reads a key.
+// playFake plays a plan to a fake store in virtual time. It adds a client that writes a key, and
+// delays the faults until that is done.
 func playFake(t *testing.T, s target.Store, p *plan.Plan) (res *Result) {
-	p.Clients, p.Operations = 1, []plan.Operation{{Client: 1, Kind: history.Get, Key: "k"}}
+	p = p.Clone()
+	p.Clients, p.Operations = 1, []plan.Operation{{Client: 1, Kind: history.Put, Key: "k", Value: "v"}}
+	for i := range p.Faults {
+		p.Faults[i].At += time.Microsecond
+	}
 	synctest.Test(t, func(t *testing.T) {
 		var err error
 		res, err = (&Run{Store: s, Plan: p, Scale: 1, Log: t.Logf}).Play(t.Context())

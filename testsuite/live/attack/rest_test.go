@@ -44,7 +44,7 @@ func TestWhatIsFoundAtRestIsJudged(t *testing.T) {
 		{&rested{err: errors.New("group 1: catching up")}, verdict.Unknown, "catching up\nwhat the nodes said last:\nnode 1: follower of term 3"},
 	} {
 		c.store.acted = newActed()
-		res := playFake(t, c.store, &plan.Plan{Nodes: 3})
+		res := playFake(t, c.store, &plan.Plan{Nodes: 3, HealAt: time.Second})
 		require.Equal(t, c.want, res.Verdict.Outcome, res.Verdict.Reasons)
 		require.Contains(t, fmt.Sprint(res.Verdict.Reasons), c.says)
 	}

@@ -123,6 +123,7 @@ func (r *Run) playCluster(ctx context.Context) (*scenario.Result, error) {
 	rec.Add(new(r.rest(ctx, n)))
 	res := &scenario.Result{Plan: r.Plan, Took: time.Since(engine.Began)}
 	rec.Add(new(c.check(&res.Observations)))
+	rec.RequireReadBack(res.History)
 	r.check(&rec, n)
 	res.Verdict, res.Differences = rec.Judge()
 	res.Course = r.Store.Course().End()

@@ -5,6 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
+	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/keyspaces"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
@@ -34,6 +35,7 @@ var Workloads = []workload.Workload{
 	ranges.Workload,
 	keyspaces.Workload,
 	load.Workload,
+	canaries.Workload,
 }
 
 func init() {

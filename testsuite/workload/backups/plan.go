@@ -62,7 +62,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 		chosen := &all[s.IntN(len(all))]
 		chosen.Backup, chosen.Page = true, max(chosen.Page, 1)
 	}
-	target := plan.SwarmWithout(netsim.Derive(p.Seed, "plan/restored")>>11, s.IntN(2) == 0, w.Name())
+	target := plan.Unfinished(netsim.Derive(p.Seed, "plan/restored")>>11, s.IntN(2) == 0, w.Name()).Finish()
 	// A new cluster stays at the first feature level until all its initial members are up.
 	target.Upgrade, target.StayDead = nil, nil
 	target.Limits = target.Limits.Without(limit.ValueBytes) // the values of the backup must fit

@@ -25,9 +25,13 @@ func (definition) NewDriver(r *workload.Run) workload.Driver { return &Driver{ru
 // Start implements workload.Driver.
 func (d *Driver) Start() {
 	for i := range d.run.Plan.Operations {
-		op := &d.run.Plan.Operations[i]
-		d.run.InjectAt(op.At, op.Client, func(c *workload.Client) { d.submit(c, op, nil) })
+		d.Schedule(&d.run.Plan.Operations[i])
 	}
+}
+
+// Schedule makes the client of an operation execute it at its time.
+func (d *Driver) Schedule(op *plan.Operation) {
+	d.run.InjectAt(op.At, op.Client, func(c *workload.Client) { d.submit(c, op, nil) })
 }
 
 // Read makes a client read a key now.
@@ -36,25 +40,32 @@ func (d *Driver) Read(client int, key string) {
 	d.run.Inject(client, func(c *workload.Client) { d.submit(c, op, nil) })
 }
 
-// Final implements workload.Finisher. Every client writes and reads each of the first plan.FewKeys
-// keys. The other keys are divided among the clients.
+// Final implements workload.Finisher. Every client reads each of the first plan.FewKeys keys, and
+// then writes and reads it. The other keys are divided among the clients. The first read shows what
+// was lost, before the write hides that.
 func (d *Driver) Final() {
 	clients := d.run.Plan.Clients
 	for client := 1; client <= clients; client++ {
 		for i, key := range d.run.Keys {
 			if i < plan.FewKeys || i%clients == client-1 {
-				d.AddFinal(client, history.Put, key)
-				d.AddFinal(client, history.Get, key)
+				audit := d.addFinal(client, history.Get, key)
+				audit.then = func() {
+					d.AddFinal(client, history.Put, key)
+					d.AddFinal(client, history.Get, key)
+				}
 			}
 		}
 	}
 }
 
 // AddFinal queues a put or a get that must succeed after healing.
-func (d *Driver) AddFinal(client int, kind history.Kind, key string) {
+func (d *Driver) AddFinal(client int, kind history.Kind, key string) { d.addFinal(client, kind, key) }
+
+func (d *Driver) addFinal(client int, kind history.Kind, key string) *final {
 	f := &final{driver: d, client: client, kind: kind, key: key, outcome: "has not ended"}
 	d.finals = append(d.finals, f)
 	d.run.QueueFinal(client, f.attempt)
+	return f
 }
 
 // Unfinished implements workload.LivenessChecker.
@@ -77,6 +88,8 @@ type final struct {
 	attempts int
 	outcome  string
 	ok       bool
+	// then is called when the operation has succeeded. It may be nil.
+	then func()
 }
 
 func (f *final) attempt(c *workload.Client) {
@@ -158,6 +171,9 @@ func (s *single) record(c *workload.Client, outcome core.Outcome, err error, r *
 	if err != nil {
 		message = err.Error()
 	}
+	if workload.NeverSent(err) {
+		s.run.Oracle.Count(workload.CounterNeverSent, 1)
+	}
 	result := history.Result{}
 	if outcome == core.OK {
 		result = resultOf(&s.input, r)
@@ -179,6 +195,9 @@ func (s *single) record(c *workload.Client, outcome core.Outcome, err error, r *
 	if !f.ok {
 		s.run.Inject(c.Number, f.attempt)
 		return
+	}
+	if f.then != nil {
+		f.then()
 	}
 	s.run.NextFinal(c.Number)
 }

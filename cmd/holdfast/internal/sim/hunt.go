@@ -123,7 +123,8 @@ func (o *huntOptions) hunt(ctx context.Context, streams *style.Streams, asJSON b
 	var kept error
 	hunter := hunt.Hunter{Workers: o.workers, Known: known, Stop: ctx.Done(), Failed: func(seed uint64, r *run.Result) {
 		printResult(streams, r)
-		kept = errors.Join(kept, o.write(streams, r, seed))
+		_, err := o.write(streams, r, seed)
+		kept = errors.Join(kept, err)
 	}}
 	for told := time.Now(); o.seeds == 0 || c.Done < o.seeds; {
 		seeds := uint64(hunt.Batch)

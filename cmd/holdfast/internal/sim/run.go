@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -105,20 +106,24 @@ func (o *runOptions) draw(seed uint64) *plan.Plan {
 
 func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bool) error {
 	var kept error
-	var failed []*run.Result
+	var failed []failedRun
 	known, err := o.readKnown()
 	if err != nil {
 		return err
 	}
 	begin := time.Now()
 	last := begin
-	keep := func(r *run.Result) { kept = errors.Join(kept, o.write(streams, r, r.Plan.Seed)) }
+	keep := func(r *run.Result) string {
+		dir, err := o.write(streams, r, r.Plan.Seed)
+		kept = errors.Join(kept, err)
+		return dir
+	}
 	options := hunt.Options{
 		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Plan: o.draw, Known: known, Stop: ctx.Done(),
 		Failed: func(r *run.Result) {
-			keep(r)
+			dir := keep(r)
 			if len(failed) < mostShown {
-				failed = append(failed, r)
+				failed = append(failed, failedRun{r, dir})
 			}
 		},
 		Progress: func(r *hunt.Report) {
@@ -155,12 +160,26 @@ func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bo
 		streams.Data("known: %d runs ended in %s (%s)", report.Known[fingerprint], fingerprint, known[fingerprint])
 	}
 	streams.Talk("%s simulated in %s", style.Duration(report.Virtual), style.Duration(took))
-	for _, r := range failed {
-		printResult(streams, r)
-		dir := o.dirOf(r.Plan.Seed)
-		streams.Talk("replay it: holdfast sim replay %s\nreport: %s", dir, filepath.Join(dir, run.ReportFile))
+	for _, f := range failed {
+		printResult(streams, f.result)
+		streams.Talk("report: %s\nreplay: %[2]s sim replay %[3]s\nshrink: %[2]s sim shrink %[3]s", filepath.Join(f.dir, run.ReportFile), program(), f.dir)
 	}
 	return exit.Ended(outcome(report))
+}
+
+// failedRun is a run that has failed, and its directory.
+type failedRun struct {
+	result *run.Result
+	dir    string
+}
+
+// program returns the command that starts this program again. An installed holdfast lacks the edits
+// of a checkout, which are usually what made a run fail.
+func program() string {
+	if strings.Contains(os.Args[0], "go-build") { // `go run` builds there.
+		return "go run ./cmd/holdfast"
+	}
+	return os.Args[0]
 }
 
 // mostShown is how many failures are explained at the end.
@@ -210,18 +229,14 @@ func outcome(r *hunt.Report) verdict.Outcome {
 	return o
 }
 
-func (o *runOptions) dirOf(seed uint64) string {
-	return filepath.Join(o.dir, fmt.Sprintf("seed-%d", seed))
-}
-
-// write saves a run (SIMCMD-2).
-func (o *runOptions) write(streams *style.Streams, r *run.Result, seed uint64) error {
-	dir := o.dirOf(seed)
+// write saves a run (SIMCMD-2), and returns its directory.
+func (o *runOptions) write(streams *style.Streams, r *run.Result, seed uint64) (string, error) {
+	dir := run.VacantDir(filepath.Join(o.dir, fmt.Sprint("seed-", seed)), &r.Verdict)
 	if err := r.Write(dir); err != nil {
-		return err
+		return "", err
 	}
 	streams.Talk("seed %d: %s, saved to %s", r.Plan.Seed, exit.Outcome(r.Verdict.Outcome), dir)
-	return nil
+	return dir, nil
 }
 
 // printResult explains the verdict of a run.
