@@ -56,10 +56,10 @@ type quirks struct {
 	// ended are the jobs of each lane whose completion the node was not told of yet, in order
 	// (ENV-3).
 	ended [env.NumLanes][]env.Job
-	// logBegan is when the newest job of the log was submitted, by the node's clock. logTook is how
-	// long the node waited for the last one. It is only measured under the quirk LateDone.
-	logBegan env.Instant
-	logTook  time.Duration
+	// waitingSince is since when the node has waited for the first of these jobs, by its own clock.
+	// waited is how long it waited for the last job of each lane whose completion it was told of.
+	waitingSince [env.NumLanes]env.Instant
+	waited       [env.NumLanes]time.Duration
 }
 
 type queue struct {
@@ -134,15 +134,19 @@ func (q *quirks) refuses(now env.Instant, to env.NodeID, channel env.Channel) bo
 	return so
 }
 
-// LogLatency returns how long the node has waited for the last write of its log, or for the current
+// LaneLatency returns how long the node has waited for the last job of a lane, or for the current
 // one if that is longer. It includes the time by which a completion is reported late.
-func (m *Member) LogLatency() time.Duration {
+func (m *Member) LaneLatency(lane env.Lane) time.Duration {
 	q := m.quirks
-	latency := max(m.Process.LaneLatency(env.LaneWAL), q.logTook)
-	if len(q.ended[env.LaneWAL]) > 0 {
-		latency = max(latency, m.Process.Host().Now().Sub(q.logBegan))
+	latency := max(m.Process.LaneLatency(lane), q.waited[lane])
+	if len(q.ended[lane]) > 0 {
+		latency = max(latency, q.sinceWaiting(lane))
 	}
 	return latency
+}
+
+func (q *quirks) sinceWaiting(lane env.Lane) time.Duration {
+	return q.member.Process.Host().Now().Sub(q.waitingSince[lane])
 }
 
 // lateJob is a job whose completion may be reported late.
@@ -150,13 +154,6 @@ type lateJob struct {
 	env.Job
 	quirks *quirks
 	lane   env.Lane
-}
-
-// noteEnd records that the node learns of the job's completion now.
-func (j *lateJob) noteEnd() {
-	if q := j.quirks; j.lane == env.LaneWAL {
-		q.logTook = q.member.Process.Host().Now().Sub(q.logBegan)
-	}
 }
 
 // Done implements env.Job.
@@ -167,16 +164,19 @@ func (j *lateJob) Done() {
 		return
 	}
 	late, so := q.happens(LateDone, q.LateDone, q.timeout())
+	process := q.member.Process
+	took := process.LaneLatency(j.lane)
 	if !so {
-		j.noteEnd()
+		q.waited[j.lane] = took
 		j.Job.Done()
 		return
 	}
+	q.waitingSince[j.lane] = process.Host().Now().Add(-took)
 	*waiting = append(*waiting, j.Job)
 	q.after(late, func() {
 		all := *waiting
 		*waiting = nil
-		j.noteEnd()
+		q.waited[j.lane] = q.sinceWaiting(j.lane)
 		for _, job := range all {
 			job.Done()
 		}
@@ -236,9 +236,6 @@ func (h *host) Submit(lane env.Lane, job env.Job) {
 		if stall, so := h.quirks.happens(SlowFetch, h.quirks.SlowFetch, slowTimeouts*h.quirks.timeout()); so {
 			h.member.Process.StallLane(lane, stall)
 		}
-	}
-	if lane == env.LaneWAL {
-		h.quirks.logBegan = h.Now()
 	}
 	if h.quirks.LateDone > 0 {
 		job = &lateJob{job, h.quirks, lane}

@@ -125,8 +125,8 @@ func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, 
 func (c *checker) AfterTurn(m *cluster.Member) {
 	for _, r := range c.nodes[m.Number] {
 		if r.turned && c.running(m, r.cfg.Group) != nil {
-			r.disk.logLatency = max(m.LogLatency(), c.peerDelays.longest(m.Number))
-			r.disk.nodeLatency = max(m.Process.LaneLatency(env.LaneWAL), m.Process.LaneLatency(env.LaneApply))
+			r.disk.logLatency = max(m.LaneLatency(env.LaneWAL), c.peerDelays.longest(m.Number))
+			r.disk.nodeLatency = max(m.LaneLatency(env.LaneWAL), m.LaneLatency(env.LaneApply))
 			r.afterTurn()
 		}
 		r.turned = false
