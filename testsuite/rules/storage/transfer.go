@@ -26,7 +26,8 @@ type transfers struct {
 type stream struct {
 	group raft.GroupID
 	to    raft.ReplicaID
-	id    uint64
+	// A stream ID is unique only among the transfers of one leader, and so within one term.
+	term, id uint64
 	// acked is the highest Try that was acknowledged, and told the position in the first
 	// acknowledgement with that Try.
 	acked, told uint64
@@ -96,8 +97,8 @@ func (n *node) sendingChunk(c *transfer.Chunk) {
 		s = new(stream)
 		n.transfers.streams = append(n.transfers.streams, s)
 	}
-	if s.id != c.Stream || s.to != c.To {
-		*s = stream{group: c.Group, to: c.To, id: c.Stream}
+	if s.term != c.Term || s.id != c.Stream {
+		*s = stream{group: c.Group, to: c.To, term: c.Term, id: c.Stream}
 	}
 	if c.Kind == transfer.Probe {
 		return
@@ -112,7 +113,7 @@ func (n *node) sendingChunk(c *transfer.Chunk) {
 // receivedAck records the position that a sender is told.
 func (n *node) receivedAck(a *transfer.Ack) {
 	s := n.transfers.stream(a.Group, a.From)
-	if s == nil || s.id != a.Stream || a.Try < s.acked {
+	if s == nil || s.term != a.Term || s.id != a.Stream || a.Try < s.acked {
 		return
 	}
 	fresh := a.Try > s.acked
