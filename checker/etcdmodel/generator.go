@@ -1,6 +1,7 @@
 package etcdmodel
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"strconv"
 
@@ -17,13 +18,21 @@ type Generator struct {
 	Rand *rand.Rand
 	// Model is only read.
 	Model *Model
+	// SharedKey, if set, is most of the keys, and SharedLease is all of the leases.
+	SharedKey   []byte
+	SharedLease int64
 }
 
 func pick[T any](g Generator, from ...T) T { return from[g.Rand.IntN(len(from))] }
 
 func (g Generator) oneIn(n int) bool { return g.Rand.IntN(n) == 0 }
 
-func (g Generator) key() []byte { return []byte(pick(g, keys...)) }
+func (g Generator) key() []byte {
+	if g.SharedKey != nil && !g.oneIn(4) {
+		return g.SharedKey
+	}
+	return []byte(pick(g, keys...))
+}
 
 // rangeEnd selects one key, or a range that may be open-ended or empty.
 func (g Generator) rangeEnd() []byte { return pick(g, nil, nil, nil, []byte{0}, g.key(), []byte("e")) }
@@ -46,11 +55,13 @@ func (g Generator) revision() int64 {
 	return max(1, pick(g, first-1, first, first, within, within, within, last-1, last, last+1))
 }
 
-func (g Generator) anyLease() int64 { return pick[int64](g, 1, 2, 3, 256, -1, -2) }
+func (g Generator) anyLease() int64 {
+	return cmp.Or(g.SharedLease, pick[int64](g, 1, 2, 3, 256, -1, -2))
+}
 
 // Lease returns the ID of a lease that probably exists, or else 0.
 func (g Generator) Lease() int64 {
-	if g.oneIn(10) {
+	if g.oneIn(10) || g.SharedLease != 0 {
 		return g.anyLease()
 	}
 	return pick(g, append(g.Model.Leases(), 0)...)

@@ -12,4 +12,6 @@
 //	          no deadline, and is never repeated.
 //	DIALOG-3  Each round of a dialog has every method of its API. The pairs of method and condition
 //	          that occur are recorded, and so are the fields of requests and responses.
+//	DIALOG-4  Some order of the calls of a contest, consistent with their starts and ends, explains
+//	          all of their results. The model continues from that order.
 package dialog

@@ -24,38 +24,47 @@ import (
 // LastingTTL is a TTL in seconds that no run reaches.
 const LastingTTL = 1_000_000
 
+// overlap says when a call may run beside others.
+type overlap int
+
+const (
+	never overlap = iota
+	// inContests is for calls with effects that take no revision, whose order needs a search.
+	inContests
+	always
+)
+
 // callKind is a method whose calls end by themselves.
 type callKind struct {
-	method etcdtest.Method
-	weight int
-	// concurrent is set if each of its effects takes a revision, so that it can be part of a burst.
-	concurrent bool
+	method  etcdtest.Method
+	weight  int
+	overlap overlap
 	// draw returns a call. If it is nil, the generator of the model draws the request.
 	draw func() *call
 }
 
 func (d *Dialog) callKinds() []callKind {
 	return []callKind{
-		{etcdtest.Range, 10, true, nil},
-		{etcdtest.RangeStream, 4, true, d.rangeStream},
-		{etcdtest.Put, 14, true, nil},
-		{etcdtest.DeleteRange, 3, true, nil},
-		{etcdtest.Txn, 16, true, nil},
-		{etcdtest.KeepAlive, 2, true, d.keepAlive},
-		{etcdtest.TimeToLive, 2, true, nil},
-		{etcdtest.Leader, 2, true, d.leader},
-		{etcdtest.Compact, 2, false, nil},
-		{etcdtest.Grant, 4, false, nil},
-		{etcdtest.Revoke, 1, false, nil},
-		{etcdtest.Leases, 1, false, nil},
-		{etcdtest.Unlock, 2, false, d.unlock},
-		{etcdtest.Proclaim, 4, false, d.proclaim},
-		{etcdtest.Resign, 2, false, d.resign},
-		{etcdtest.Snapshot, 1, false, d.snapshot},
-		{etcdtest.Status, 1, false, d.status},
-		{etcdtest.Alarm, 1, false, d.alarm},
-		{etcdtest.MemberList, 1, false, d.memberList},
-		{etcdtest.Defragment, 1, false, func() *call { return headerOnly(etcdtest.Defragment, &etcdpb.Empty{}, &etcdpb.HeaderResponse{}) }},
+		{etcdtest.Range, 10, always, nil},
+		{etcdtest.RangeStream, 4, always, d.rangeStream},
+		{etcdtest.Put, 14, always, nil},
+		{etcdtest.DeleteRange, 3, always, nil},
+		{etcdtest.Txn, 16, always, nil},
+		{etcdtest.KeepAlive, 2, always, d.keepAlive},
+		{etcdtest.TimeToLive, 2, always, nil},
+		{etcdtest.Leader, 2, always, d.leader},
+		{etcdtest.Compact, 2, never, nil},
+		{etcdtest.Grant, 4, inContests, nil},
+		{etcdtest.Revoke, 1, inContests, nil},
+		{etcdtest.Leases, 1, inContests, nil},
+		{etcdtest.Unlock, 2, inContests, d.unlock},
+		{etcdtest.Proclaim, 4, inContests, d.proclaim},
+		{etcdtest.Resign, 2, inContests, d.resign},
+		{etcdtest.Snapshot, 1, never, d.snapshot},
+		{etcdtest.Status, 1, never, d.status},
+		{etcdtest.Alarm, 1, never, d.alarm},
+		{etcdtest.MemberList, 1, never, d.memberList},
+		{etcdtest.Defragment, 1, never, func() *call { return headerOnly(etcdtest.Defragment, &etcdpb.Empty{}, &etcdpb.HeaderResponse{}) }},
 	}
 }
 
@@ -193,7 +202,11 @@ func (d *Dialog) rangeStream() *call {
 func (d *Dialog) keepAlive() *call {
 	all := &etcdpb.Command{}
 	var requests []proto.Message
-	for range dialog.Pick(d.Session, 1, 3, 20) {
+	renewals := dialog.Pick(d.Session, 1, 3, 20)
+	if d.focus.lease != 0 { // Each would be a step of its own.
+		renewals = 1
+	}
+	for range renewals {
 		id := uint64(d.generator().Lease())
 		all.Renew, requests = append(all.Renew, id), append(requests, &etcdpb.LeaseRequest{ID: int64(id)})
 	}

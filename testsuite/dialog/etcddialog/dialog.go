@@ -24,6 +24,8 @@ type Dialog struct {
 	// Ballast, if set, is a key that keeps the keyspace at its quota, so no call may change it.
 	Ballast []byte
 
+	// focus is set while the calls of a contest are drawn.
+	focus     focus
 	followers []follower
 	// deniedAt is the revision at which the key of the last denied waiter was deleted. That happens
 	// while the permissions are being withdrawn, so a watch may still receive it.
@@ -70,6 +72,7 @@ func (d *Dialog) Converse(ctx context.Context, calls int) {
 func (d *Dialog) steps() []dialog.Step {
 	steps := []dialog.Step{
 		{Weight: 2, Do: d.burst},
+		{Weight: 6, Do: d.contend},
 		{Weight: 3, Do: d.abandonAny},
 		{Method: name(etcdtest.Watch), Weight: 10, Do: d.watch},
 		{Method: name(etcdtest.Lock), Weight: 4, Do: d.lock},
@@ -87,7 +90,7 @@ func (d *Dialog) steps() []dialog.Step {
 func name(m etcdtest.Method) string { return "etcd " + m.Name }
 
 func (d *Dialog) generator() etcdmodel.Generator {
-	return etcdmodel.Generator{Rand: d.Rand, Model: d.Model}
+	return etcdmodel.Generator{Rand: d.Rand, Model: d.Model, SharedKey: d.focus.key, SharedLease: d.focus.lease}
 }
 
 // anyPort returns the index of a server, and a client with any protocol that the method has.

@@ -189,7 +189,7 @@ func (d *Dialog) demandOf(c *call, m *etcdmodel.Model) dialog.Demand {
 // burst starts dozens of calls at one instant. In half of the bursts, a compaction follows one of
 // the writes at once, and so overtakes reads and watches.
 func (d *Dialog) burst(ctx context.Context) {
-	kinds := slices.DeleteFunc(d.callKinds(), func(k callKind) bool { return !k.concurrent || d.Ballast != nil && k.method == etcdtest.Txn })
+	kinds := slices.DeleteFunc(d.callKinds(), func(k callKind) bool { return k.overlap != always || d.Ballast != nil && k.method == etcdtest.Txn })
 	calls := make([]*call, dialog.Pick(d.Session, 4, 12, 40))
 	for i := range calls {
 		calls[i] = d.draw(dialog.Pick(d.Session, kinds...))

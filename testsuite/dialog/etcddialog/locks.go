@@ -26,7 +26,12 @@ var (
 )
 
 // lockName returns a name whose keys no put of the generator writes. Its deletions do reach them.
-func (d *Dialog) lockName() []byte { return []byte(dialog.Pick(d.Session, "b", "b", "c")) }
+func (d *Dialog) lockName() []byte {
+	if d.focus.lockName != nil {
+		return d.focus.lockName
+	}
+	return []byte(dialog.Pick(d.Session, "b", "b", "c"))
+}
 
 // oldestContender reads the key that holds a lock.
 func oldestContender(name []byte) Request {
@@ -83,8 +88,9 @@ func deletion(key []byte) *etcdpb.RequestOp {
 	return &etcdpb.RequestOp{RequestDeleteRange: &etcdpb.DeleteRangeRequest{Key: key}}
 }
 
-func (d *Dialog) unlock() *call {
-	key := d.leaderKey().Key
+func (d *Dialog) unlock() *call { return unlockOf(d.leaderKey().Key) }
+
+func unlockOf(key []byte) *call {
 	return lockCall(etcdtest.Unlock, &etcdpb.UnlockRequest{Key: key}, deletion(key), nil)
 }
 

@@ -58,6 +58,10 @@ type Dialog struct {
 	mirrors []*mirror
 	// withdrawn is set while the client lacks permissions that it has had.
 	withdrawn bool
+	// focus is set while the calls of a contest are drawn. connections has the states of the Redis
+	// connections in a contest.
+	focus       *focus
+	connections map[*socket]state
 }
 
 // Round makes each call and sends each command at least once.
@@ -70,6 +74,7 @@ func (d *Dialog) Round(ctx context.Context) {
 		dialog.Step{Weight: 2, Do: d.scanAll},
 		dialog.Step{Weight: 1, Do: d.compute},
 		dialog.Step{Weight: 1, Do: d.burst},
+		dialog.Step{Weight: 12, Do: d.contend},
 	)
 	d.Session.Round(ctx, steps, func(ctx context.Context) {
 		d.settleLocks(ctx)
@@ -184,6 +189,9 @@ func GrantedPrefixes(prefix string) (all []string) {
 // key draws one of a few keys. Some begin with others, some have the same tag, some have a byte
 // that has a meaning in patterns, and one is as long as a key may be.
 func (d *Dialog) key() string {
+	if d.focus != nil {
+		return d.focus.key
+	}
 	if !d.Condition.Faults && d.OneIn(40) {
 		return d.Prefix + strings.Repeat("d", maxKey-len(d.Prefix))
 	}
@@ -212,4 +220,17 @@ func (d *Dialog) DrawTTL() time.Duration {
 	return time.Duration(1+d.Rand.IntN(80)*distinct+d.ttls%distinct) * ttlUnit
 }
 
-func (d *Dialog) anyNode() int { return d.Rand.IntN(len(d.Conns)) }
+// prefix draws the prefix of a range.
+func (d *Dialog) prefix() string {
+	if d.focus != nil {
+		return d.focus.key
+	}
+	return d.Prefix + dialog.Pick(d.Session, "", "", "a", "b", "c")
+}
+
+func (d *Dialog) anyNode() int {
+	if d.focus != nil {
+		return dialog.Pick(d.Session, d.focus.nodes...)
+	}
+	return d.Rand.IntN(len(d.Conns))
+}

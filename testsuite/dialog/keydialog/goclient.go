@@ -113,10 +113,6 @@ func (d *Dialog) txnInGo(ctx context.Context, in *storepb.TxnRequest) (*storepb.
 		return nil, resultOf(err, codes.FailedPrecondition)
 	}
 	if res.ConditionFailed {
-		// To the Go client, an impossible increment is a condition that does not hold.
-		if p := d.predict(in); p.txn(in, nil).Succeeded && len(p.errors) > 0 {
-			return nil, result{status.Error(codes.FailedPrecondition, "an increment is impossible"), true}
-		}
 		return &storepb.TxnResponse{}, result{}
 	}
 	out := &storepb.TxnResponse{Succeeded: true}
@@ -125,6 +121,17 @@ func (d *Dialog) txnInGo(ctx context.Context, in *storepb.TxnRequest) (*storepb.
 		out.Results = append(out.Results, wrap(&storepb.Result{}, convert(&res.Items[len(in.Conditions)+i])))
 	}
 	return out, result{}
+}
+
+// txnOfGo is txn for the Go client, to which an impossible increment is a condition that does not
+// hold.
+func (p *prediction) txnOfGo(in *storepb.TxnRequest, got *storepb.TxnResponse) *storepb.TxnResponse {
+	want := p.txn(in, got)
+	if got == nil || !slices.Contains(p.errors, codes.FailedPrecondition) {
+		return want
+	}
+	p.errors, p.keys, p.Grows = nil, p.Keys, dialog.NoGrowth
+	return &storepb.TxnResponse{}
 }
 
 // executeInGo executes items as a batch, or in any other way that has the same effect.

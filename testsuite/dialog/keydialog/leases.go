@@ -65,6 +65,9 @@ func (d *Dialog) KeyCount(ctx context.Context) (*kvpb.KeyCount, error) {
 // lease draws one of the newest leases of the client, which may have ended. Sometimes it draws the
 // lease of any identity, or an invalid ID.
 func (d *Dialog) lease() string {
+	if d.focus != nil {
+		return dialog.Pick(d.Session, d.focus.leases...)
+	}
 	leases := d.leases[max(len(d.leases)-4, 0):]
 	if d.OneIn(5) {
 		leases = d.granted
@@ -73,6 +76,13 @@ func (d *Dialog) lease() string {
 		return dialog.Pick(d.Session, "0", "1", "no lease")
 	}
 	return dialog.Pick(d.Session, leases...)
+}
+
+func (d *Dialog) lockName() string {
+	if d.focus != nil {
+		return d.focus.lockName
+	}
+	return d.Prefix + dialog.Pick(d.Session, "a", "a", "b")
 }
 
 func (d *Dialog) leaseSteps() []dialog.Step {
@@ -99,8 +109,9 @@ func (d *Dialog) lockSteps() []dialog.Step {
 	}
 }
 
-func (d *Dialog) grantLease(ctx context.Context) {
-	in := draw(d, &storepb.GrantLeaseRequest{})
+func (d *Dialog) grantLease(ctx context.Context) { d.grant(ctx, draw(d, &storepb.GrantLeaseRequest{})) }
+
+func (d *Dialog) grant(ctx context.Context, in *storepb.GrantLeaseRequest) (lease string) {
 	out, ok := callStore(ctx, d, "Store.GrantLease", storepb.StoreClient.GrantLease, in,
 		func(p *prediction, in *storepb.GrantLeaseRequest, got *storepb.GrantLeaseResponse) *storepb.GrantLeaseResponse {
 			p.duration(in.TtlMs, time.Second, maxLeaseTTL)
@@ -110,10 +121,13 @@ func (d *Dialog) grantLease(ctx context.Context) {
 		d.leases, d.granted = append(d.leases, out.Lease), append(d.granted, out.Lease)
 		d.leaseTTLs[out.Lease] = milliseconds(in.TtlMs)
 	}
+	return out.GetLease()
 }
 
-func (d *Dialog) keepAlive(ctx context.Context) {
-	callStore(ctx, d, "Store.KeepAlive", storepb.StoreClient.KeepAlive, draw(d, &storepb.KeepAliveRequest{}),
+func (d *Dialog) keepAlive(ctx context.Context) { d.renew(ctx, draw(d, &storepb.KeepAliveRequest{})) }
+
+func (d *Dialog) renew(ctx context.Context, in *storepb.KeepAliveRequest) {
+	callStore(ctx, d, "Store.KeepAlive", storepb.StoreClient.KeepAlive, in,
 		func(p *prediction, in *storepb.KeepAliveRequest, _ *storepb.KeepAliveResponse) *storepb.KeepAliveResponse {
 			ttl := p.lease(in.Lease)
 			p.failIf(ttl == 0, codes.NotFound)
@@ -148,14 +162,18 @@ func (d *Dialog) placeOf(name, lease string) int {
 	return slices.IndexFunc(d.queues[name], func(p *place) bool { return p.request.Lease == lease })
 }
 
+// dropPlace removes a lease from a queue of the model, and returns its call if one waits.
+func (d *Dialog) dropPlace(name, lease string) (waiting *dialog.Inbox[storepb.LockResponse]) {
+	if at := d.placeOf(name, lease); at >= 0 {
+		waiting = d.queues[name][at].waiting
+		d.queues[name] = slices.Delete(d.queues[name], at, at+1)
+	}
+	return waiting
+}
+
 // removePlace removes a lease from a queue, and requires that its call, if one waits, ends.
 func (d *Dialog) removePlace(ctx context.Context, name, lease string) {
-	at := d.placeOf(name, lease)
-	if at < 0 {
-		return
-	}
-	waiting := d.queues[name][at].waiting
-	d.queues[name] = slices.Delete(d.queues[name], at, at+1)
+	waiting := d.dropPlace(name, lease)
 	if waiting == nil {
 		return
 	}
@@ -321,16 +339,17 @@ func (d *Dialog) unlock(ctx context.Context) {
 	if queue := d.queues[in.Name]; len(queue) > 0 && slices.Contains(d.leases, queue[0].request.Lease) && !d.OneIn(3) {
 		in.Lease, in.FencingToken = queue[0].request.Lease, dialog.Pick(d.Session, 0, queue[0].token, queue[0].token+1)
 	}
-	out, ok := callStore(ctx, d, "Store.Unlock", storepb.StoreClient.Unlock, in,
-		func(p *prediction, in *storepb.UnlockRequest, _ *storepb.UnlockResponse) *storepb.UnlockResponse {
-			p.lease(in.Lease)
-			p.Need(dialog.Prefix(dialog.ReadWrite, lockKeys(in.Name)))
-			at := p.placeOf(in.Name, in.Lease)
-			return &storepb.UnlockResponse{Released: at >= 0 && (in.FencingToken == 0 || in.FencingToken == p.queues[in.Name][at].token)}
-		})
+	out, ok := callStore(ctx, d, "Store.Unlock", storepb.StoreClient.Unlock, in, (*prediction).unlock)
 	if ok && out.Released {
 		d.removePlace(ctx, in.Name, in.Lease)
 	}
+}
+
+func (p *prediction) unlock(in *storepb.UnlockRequest, _ *storepb.UnlockResponse) *storepb.UnlockResponse {
+	p.lease(in.Lease)
+	p.Need(dialog.Prefix(dialog.ReadWrite, lockKeys(in.Name)))
+	at := p.placeOf(in.Name, in.Lease)
+	return &storepb.UnlockResponse{Released: at >= 0 && (in.FencingToken == 0 || in.FencingToken == p.queues[in.Name][at].token)}
 }
 
 func (d *Dialog) getLock(ctx context.Context) {

@@ -23,24 +23,33 @@ type socket struct {
 	*connection
 	conn net.Conn
 	in   *bufio.Reader
+	// stopClosing keeps the end of the run from closing the connection.
+	stopClosing func() bool
 }
 
 // withRedis calls use with a new connection, and then ends it in one of the ways that Redis has.
 func (d *Dialog) withRedis(ctx context.Context, use func(*socket)) {
+	if s := d.dialRedis(ctx); s != nil {
+		defer s.close()
+		use(s)
+		s.end(ctx)
+	}
+}
+
+// dialRedis returns a new connection, or nil if the dialog has ended.
+func (d *Dialog) dialRedis(ctx context.Context) *socket {
 	if d.Ended() {
-		return
+		return nil
 	}
 	var conn net.Conn
 	var err error
 	d.Call(ctx, "a connection to the Redis port", func(ctx context.Context) { conn, err = d.DialRedis(ctx, d.anyNode()) })
 	if err != nil {
 		d.lose("connecting to the Redis port", err)
-		return
+		return nil
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	c := &connection{Dialog: d, script: fmt.Sprint(LuaCommands, d.Rand.Uint64()), state: state{protocol: 2}}
-	s := &socket{c, conn, bufio.NewReader(conn)}
+	s := &socket{c, conn, bufio.NewReader(conn), context.AfterFunc(ctx, func() { _ = conn.Close() })}
 	if _, err := conn.Write(AppendCommand(nil, "COMMAND")); err != nil {
 		d.lose("sending COMMAND", err)
 	}
@@ -50,8 +59,12 @@ func (d *Dialog) withRedis(ctx context.Context, use func(*socket)) {
 	if len(c.table) == 0 {
 		d.lose("COMMAND", io.ErrUnexpectedEOF)
 	}
-	use(s)
-	s.end(ctx)
+	return s
+}
+
+func (s *socket) close() {
+	s.stopClosing()
+	_ = s.conn.Close() // Nothing that was sent still matters.
 }
 
 // lose ends the dialog after an error of its connection.

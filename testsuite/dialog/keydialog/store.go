@@ -36,7 +36,7 @@ func (d *Dialog) values() fields.Values {
 		"keys": key, "start": bound, "end": bound, "after": bound,
 		"expect_version": func() any { return uint64(1) },
 		"expect_value":   func() any { return []byte(d.value()) },
-		"prefix":         func() any { return []byte(d.Prefix + dialog.Pick(d.Session, "", "", "a", "b", "c")) },
+		"prefix":         func() any { return []byte(d.prefix()) },
 		"value":          func() any { return []byte(d.value()) },
 		"delta":          func() any { return dialog.Pick[int64](d.Session, 1, 0, -3, 1<<40, math.MinInt64) },
 		"limit":          func() any { return d.Rand.Uint32N(4) },
@@ -49,7 +49,7 @@ func (d *Dialog) values() fields.Values {
 		"lease":         func() any { return d.lease() },
 		"absent":        func() any { return !d.OneIn(30) },
 		"version":       func() any { return uint64(0) },
-		"name":          func() any { return d.Prefix + dialog.Pick(d.Session, "a", "a", "b") },
+		"name":          func() any { return d.lockName() },
 		"wait_ms":       func() any { return dialog.Pick[uint64](d.Session, 0, maxLockWaitMs, maxLockWaitMs) },
 		"fencing_token": func() any { return uint64(0) },
 		"resume_token":  func() any { return []byte(nil) },
@@ -158,6 +158,10 @@ func call[In, Out proto.Message](ctx context.Context, d *Dialog, name string, in
 	if d.Ended() {
 		return out, false
 	}
+	if d.focus != nil {
+		collectCall(d, name, in, predict, send)
+		return out, false
+	}
 	var r result
 	d.Call(ctx, name, func(ctx context.Context) { out, r = send(ctx) })
 	if ctx.Err() != nil {
@@ -230,13 +234,14 @@ func wrap[M proto.Message](oneof M, message proto.Message) M {
 
 // transact checks a transaction, which send passes to a node. It often reads the keys back.
 func (d *Dialog) transact(ctx context.Context, name string, in *storepb.TxnRequest, send func(context.Context, storepb.StoreClient) (*storepb.TxnResponse, result)) {
-	store := d.storeAt(d.anyNode())
+	store, predict := d.storeAt(d.anyNode()), (*prediction).txn
 	if d.OneIn(3) && d.suitsGo(in) {
+		predict = (*prediction).txnOfGo
 		name, send = "Go "+name, func(ctx context.Context, _ storepb.StoreClient) (*storepb.TxnResponse, result) {
 			return d.txnInGo(ctx, in)
 		}
 	}
-	_, ok := call(ctx, d, name, in, (*prediction).txn, func(ctx context.Context) (*storepb.TxnResponse, result) { return send(ctx, store) })
+	_, ok := call(ctx, d, name, in, predict, func(ctx context.Context) (*storepb.TxnResponse, result) { return send(ctx, store) })
 	if ok && len(in.Operations) > 0 && d.OneIn(2) {
 		var keys []string
 		for _, op := range in.Operations {
@@ -260,7 +265,11 @@ func (d *Dialog) readBack(ctx context.Context, keys []string) {
 
 // Put writes a key without a TTL.
 func (d *Dialog) Put(ctx context.Context, key string) {
-	put := wrap(&storepb.Operation{}, &storepb.PutRequest{Key: []byte(key), Value: []byte(d.value())})
+	d.put(ctx, &storepb.PutRequest{Key: []byte(key), Value: []byte(d.value())})
+}
+
+func (d *Dialog) put(ctx context.Context, in *storepb.PutRequest) {
+	put := wrap(&storepb.Operation{}, in)
 	callStore(ctx, d, "Store.Txn", storepb.StoreClient.Txn, &storepb.TxnRequest{Operations: []*storepb.Operation{put}}, (*prediction).txn)
 }
 
