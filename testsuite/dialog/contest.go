@@ -35,8 +35,9 @@ type Contest[S any] struct {
 	Equal func(a, b S) bool
 }
 
-// maxContestSteps bounds the search for an order.
-const maxContestSteps = 200_000
+// A contest has at most maxContestCalls, so that the search for their order is short. It ends after
+// maxContestSteps, which is far more than a correct store needs.
+const maxContestCalls, maxContestSteps = 10, 500_000
 
 // MayContend reports whether the condition lets all calls succeed. Contests need that, since a
 // caller that is refused could leave the others waiting.
@@ -50,9 +51,9 @@ func DrawCallers[K any](s *Session, kinds ...K) [][]K {
 	if s.OneIn(2) {
 		kinds = []K{Pick(s, kinds...)}
 	}
-	callers := make([][]K, Pick(s, 2, 3, 4, 6))
+	callers := make([][]K, Pick(s, 2, 3, 4, 5))
 	for i := range callers {
-		for range 1 + s.Rand.IntN(3) {
+		for range 1 + s.Rand.IntN(min(3, maxContestCalls/len(callers))) {
 			callers[i] = append(callers[i], Pick(s, kinds...))
 		}
 	}
@@ -96,7 +97,7 @@ func (c *Contest[S]) Play(ctx context.Context, s *Session, start S) []S {
 		s.Count("calls in contests of dialogs", int64(len(moves)))
 		return states
 	case exhausted:
-		s.Count("contests without a verdict", 1)
+		s.Violate("contest", "%d steps have found no order that explains the results. %s", maxContestSteps, describe(moves))
 	default:
 		s.Violate("contest", "no order explains the results. %s", describe(moves))
 	}

@@ -53,6 +53,8 @@ type Dialog struct {
 	granted   []string
 	leaseTTLs map[string]time.Duration
 	queues    map[string][]*place
+	// bulkyLeases has the leases whose records may list a long key, and so are large values.
+	bulkyLeases map[string]bool
 	// tokens has the last fencing token of each lock.
 	tokens  map[string]uint64
 	mirrors []*mirror
@@ -203,8 +205,9 @@ func (d *Dialog) key() string {
 const smallValue = 4 << 10
 
 func (d *Dialog) value() string {
-	// Plans with faults may have small limits, at which the model does not predict the errors.
-	if !d.Condition.Faults && d.OneIn(40) {
+	// Plans with faults may have small limits, at which the model does not predict the errors. The
+	// calls of a contest read their key many times.
+	if !d.Condition.Faults && d.focus == nil && d.OneIn(40) {
 		if d.OneIn(16) {
 			return strings.Repeat("v", maxValue)
 		}

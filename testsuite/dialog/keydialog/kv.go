@@ -69,7 +69,8 @@ func resultOfKV(err error) result {
 func (p *prediction) kvGet(in *kvpb.GetRequest, got *kvpb.GetResponse) *kvpb.GetResponse {
 	key := p.key(in.Key, dialog.Read)
 	e, found := p.keys.Get(key)
-	if in.Stale && got.GetLagMs() > 0 || in.Stale && got.GetVersion() != e.Version {
+	isCurrent := got.GetLagMs() == 0 && got.GetFound() == found && got.GetVersion() == e.Version
+	if in.Stale && !isCurrent {
 		return got // The workloads check stale reads against the history of the key.
 	}
 	return &kvpb.GetResponse{Found: found, Value: []byte(e.Value), Version: p.version(key, got.GetVersion(), nil)}

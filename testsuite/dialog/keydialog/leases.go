@@ -29,6 +29,8 @@ const (
 // place is the place of a lease in the queue of a lock.
 type place struct {
 	request *storepb.LockRequest
+	// claimant is the request that has joined last, in a contest.
+	claimant *storepb.LockRequest
 	// token is 0 until a response has shown it.
 	token uint64
 	// waiting is the call that waits with the place, or nil. It goes to node, under condition.
@@ -88,6 +90,7 @@ func (d *Dialog) lockName() string {
 func (d *Dialog) leaseSteps() []dialog.Step {
 	if d.leaseTTLs == nil {
 		d.leaseTTLs, d.queues, d.tokens = map[string]time.Duration{}, map[string][]*place{}, map[string]uint64{}
+		d.bulkyLeases = map[string]bool{}
 	}
 	return []dialog.Step{
 		{Method: "Store.GrantLease", Weight: 3, Do: d.grantLease},
@@ -168,6 +171,9 @@ func (d *Dialog) dropPlace(name, lease string) (waiting *dialog.Inbox[storepb.Lo
 		waiting = d.queues[name][at].waiting
 		d.queues[name] = slices.Delete(d.queues[name], at, at+1)
 	}
+	if len(d.queues[name]) == 0 {
+		delete(d.queues, name)
+	}
 	return waiting
 }
 
@@ -205,6 +211,9 @@ func (p *prediction) acquire(in *storepb.LockRequest, got *storepb.LockResponse)
 	queue := p.queues[in.Name]
 	if p.placeOf(in.Name, in.Lease) < 0 && (len(queue) == 0 || in.WaitMs > 0) {
 		p.Grows = p.MayGrow
+	}
+	if p.bulkyLeases[in.Lease] { // The call may add a partition to the record.
+		p.MayGrow = dialog.BulkGrowth
 	}
 	if len(queue) > 0 && queue[0].request.Lease != in.Lease {
 		return &storepb.LockResponse{}

@@ -185,6 +185,9 @@ func (p *prediction) put(in *storepb.PutRequest) (key string) {
 		p.key(in.Key, dialog.ReadWrite)
 		e.TTL = p.lease(in.Lease)
 		p.failIf(e.TTL == 0, codes.NotFound)
+		if e.TTL != 0 && len(key) > smallValue/2 {
+			p.bulkyLeases[in.Lease] = true
+		}
 	}
 	p.store(key, e, in.KeepTtl)
 	return key
