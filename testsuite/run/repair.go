@@ -258,6 +258,28 @@ func (r *runner) misplaced(t *placement.State, p *placement.Partition) string {
 		return fmt.Sprintf("only nodes %v have it and run, but nodes %v are available", running, useful)
 	case complete && uint64(leader) != p.Replicas[0]:
 		return fmt.Sprintf("node %d is its leader instead of node %d", leader, p.Replicas[0])
+	case complete:
+		return crowdedZone(t, p.Replicas, useful)
+	}
+	return ""
+}
+
+// crowdedZone returns a zone that has at least two replicas of a partition more than another one in
+// which a node could take one (RING-3). A node without a zone is its own zone.
+func crowdedZone(t *placement.State, holders, useful []uint64) string {
+	zoneOf := func(id uint64) string { return cmp.Or(t.Node(id).Zone, fmt.Sprint("of node ", id)) }
+	replicas := map[string]int{}
+	for _, id := range holders {
+		replicas[zoneOf(id)]++
+	}
+	for _, free := range useful {
+		for _, holder := range holders {
+			crowded, sparse := zoneOf(holder), zoneOf(free)
+			if !slices.Contains(holders, free) && replicas[crowded] >= replicas[sparse]+2 {
+				return fmt.Sprintf("zone %s has %d of its replicas, but zone %s has %d and the free node %d",
+					crowded, replicas[crowded], sparse, replicas[sparse], free)
+			}
+		}
 	}
 	return ""
 }
