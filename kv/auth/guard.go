@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/ratelimit"
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -42,7 +43,7 @@ type userIndex struct {
 func NewGuard(isMember func(node uint64) bool, log *slog.Logger, count func(Reason)) *Guard {
 	g := &Guard{isMember: isMember}
 	g.changed.Store(new(make(chan struct{})))
-	g.passwords.slots = make(chan struct{}, maxConcurrentHashes)
+	g.passwords.slots = semaphore.New(maxConcurrentHashes)
 	g.passwords.queue = newLoginQueue()
 	g.audit.log, g.audit.count = log.With("audit", true), count
 	return g

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 )
 
@@ -26,7 +27,7 @@ const (
 // passwords checks passwords.
 type passwords struct {
 	// slots has an element for each hash that is being computed.
-	slots chan struct{}
+	slots semaphore.Semaphore
 	// queue admits the logins at all ports but those of keyspaces.
 	queue loginQueue
 	// verified caches fast hashes of the passwords that were correct, because connection pools open
@@ -36,9 +37,9 @@ type passwords struct {
 
 // loginQueue lets only one login of a port have a slot or wait for one. However many clients of a
 // port have a wrong password, they leave a slot and its processor to the others, which take turns.
-type loginQueue chan struct{}
+type loginQueue = semaphore.Semaphore
 
-func newLoginQueue() loginQueue { return make(loginQueue, 1) }
+func newLoginQueue() loginQueue { return semaphore.New(1) }
 
 // HashPassword returns the salt and the hash that a cluster stores for a password.
 func HashPassword(password []byte) []byte {
@@ -89,13 +90,11 @@ func (p *passwords) check(ctx context.Context, queue loginQueue, stored, passwor
 	if _, ok := p.verified.Load(quick); ok {
 		return nil
 	}
-	for _, stage := range []chan struct{}{queue, p.slots} {
-		select {
-		case stage <- struct{}{}:
-			defer func() { <-stage }()
-		case <-ctx.Done():
+	for _, stage := range []semaphore.Semaphore{queue, p.slots} {
+		if stage.Acquire(ctx) != nil {
 			return ErrBusy
 		}
+		defer stage.Release()
 	}
 	if _, ok := p.verified.Load(quick); !ok && !matches(stored, password) {
 		return ErrSecret

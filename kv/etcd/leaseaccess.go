@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -67,13 +68,13 @@ func (c *call) readAndCheckLeases(ctx context.Context, ids []int64) error {
 		return nil
 	}
 	var running sync.WaitGroup
-	slots := make(semaphore, concurrentLeaseReads)
+	slots := semaphore.New(concurrentLeaseReads)
 	errs := make([]error, len(ids))
 	for i, id := range ids {
 		slots <- struct{}{}
 		own := &call{space: c.space, from: c.from}
 		running.Go(func() {
-			defer slots.release()
+			defer slots.Release()
 			r, err := own.readPart(ctx, &etcdpb.Query{Lease: &etcdpb.LeaseRequest{ID: id, Keys: true}}, c.anyKey(auth.Data))
 			if err == nil {
 				err = own.checkLeaseKeys(r, auth.Write)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -27,7 +28,7 @@ const (
 type lobby struct {
 	// memory counts all these calls. conns counts those over HTTP, which occupy a connection each.
 	memory, conns service.Budget
-	requests      semaphore
+	requests      semaphore.Semaphore
 
 	mu sync.Mutex
 	// queues has the waiters for each name, the oldest key first. Finding a waiter's predecessor
@@ -38,7 +39,7 @@ type lobby struct {
 func (l *lobby) init(memory, conns *service.Pool) {
 	l.memory.Join(memory)
 	l.conns.Join(conns)
-	l.requests = make(semaphore, lobbyRequests)
+	l.requests = semaphore.New(lobbyRequests)
 	l.queues = map[string][]*waiter{}
 }
 
@@ -61,10 +62,10 @@ func (l *lobby) admit(ctx context.Context, size int) (release func(), err error)
 // throttled makes a request when few others are in progress. Thousands of calls may arrive, wake up
 // or be canceled at once.
 func (l *lobby) throttled(ctx context.Context, request func() (reply, error)) (reply, error) {
-	if !l.requests.acquire(ctx) {
+	if l.requests.Acquire(ctx) != nil {
 		return reply{}, streamError(ctx, ctx.Err())
 	}
-	defer l.requests.release()
+	defer l.requests.Release()
 	return request()
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
@@ -152,7 +153,7 @@ type Server struct {
 	// lastLease is the state of newLeaseID.
 	lastLease atomic.Int64
 	// building is held while a snapshot is prepared.
-	building semaphore
+	building semaphore.Semaphore
 }
 
 // space is a keyspace on this node. It has a port of its own, so that its clients cannot lock out
@@ -178,7 +179,7 @@ type space struct {
 	known    lastKnown
 	metrics  metrics
 	// snapshots has a slot for each snapshot that is being sent.
-	snapshots semaphore
+	snapshots semaphore.Semaphore
 }
 
 // Start serves the keyspaces until the service is stopped or closed.
@@ -186,7 +187,7 @@ func Start(cfg Config) *Server {
 	cfg.ProgressInterval = cmp.Or(cfg.ProgressInterval, DefaultProgressInterval)
 	cfg.Limits.setDefaults()
 	cfg.Requests.setDefaults()
-	s := &Server{cfg: cfg, requests: newRequestCounter(), building: make(semaphore, 1)}
+	s := &Server{cfg: cfg, requests: newRequestCounter(), building: semaphore.New(1)}
 	s.stopping, s.closed = cfg.Service.Lifetime()
 	for _, k := range cfg.Keyspaces {
 		a := s.newAddress(k)
@@ -224,7 +225,7 @@ func (sp *space) start(conns, memory *service.Pool) {
 	cfg := &sp.cfg
 	sp.feed.init(cfg.Limits.Stream)
 	sp.metrics.init()
-	sp.snapshots = make(semaphore, maxSnapshots)
+	sp.snapshots = semaphore.New(maxSnapshots)
 	own := sp.listeners[0].Secure
 	if cfg.Guard != nil {
 		sp.realm = cfg.Guard.Realm(string(sp.name), own != nil)

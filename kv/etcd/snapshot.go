@@ -101,10 +101,10 @@ type snapshotWriter struct {
 
 // run prepares the snapshot, writes it, and releases it.
 func (w *snapshotWriter) run(want freshness) (err error) {
-	if !w.snapshots.acquire(w.ctx) {
+	if w.snapshots.Acquire(w.ctx) != nil {
 		return w.ctx.Err()
 	}
-	defer w.snapshots.release()
+	defer w.snapshots.Release()
 	w.file, err = w.prepareSnapshot(w.ctx, want)
 	if err != nil {
 		return err
@@ -146,18 +146,3 @@ func (w *snapshotWriter) Write(chunk []byte) (int, error) {
 	}
 	return 0, errSnapshotStalled
 }
-
-// semaphore has as many slots as its capacity.
-type semaphore chan struct{}
-
-// acquire waits for a slot. It returns false if ctx ends first.
-func (s semaphore) acquire(ctx context.Context) bool {
-	select {
-	case s <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-func (s semaphore) release() { <-s }

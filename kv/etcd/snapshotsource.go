@@ -59,10 +59,10 @@ type preparedSnapshot struct {
 // prepareSnapshot prefers the node's own replica, which needs neither the network nor free disk
 // space. It prepares one snapshot at a time on this node, which bounds the memory.
 func (sp *space) prepareSnapshot(ctx context.Context, want freshness) (preparedSnapshot, error) {
-	if !sp.building.acquire(ctx) {
+	if sp.building.Acquire(ctx) != nil {
 		return preparedSnapshot{}, ctx.Err()
 	}
-	defer sp.building.release()
+	defer sp.building.Release()
 	replica, err := sp.awaitReplica(ctx, want.index)
 	switch {
 	case err != nil:

@@ -78,10 +78,10 @@ func (c *conn) loadScript(source []byte) (script *lua.Script, errText string) {
 	if len(source) > maxQuickSource {
 		interpreters = c.server.slowInterpreters
 	}
-	if err := interpreters.acquire(c.alive); err != nil {
-		return nil, unavailable + err.Error()
+	if interpreters.Acquire(c.alive) != nil {
+		return nil, unavailable + errScriptTimeout.Error()
 	}
-	defer interpreters.release()
+	defer interpreters.Release()
 	script, err := lua.Compile(source)
 	if err != nil {
 		return nil, err.Error()

@@ -2,13 +2,13 @@ package redis
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -35,20 +35,6 @@ var (
 
 // temporaryError returns the reason why a command was not applied, if another try may succeed.
 func temporaryError(why string) error { return &service.Error{Code: service.Unavailable, Message: why} }
-
-// semaphore has an element for each holder.
-type semaphore chan struct{}
-
-func (s semaphore) acquire(ctx context.Context) error {
-	select {
-	case s <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return errScriptTimeout
-	}
-}
-
-func (s semaphore) release() { <-s }
 
 // scriptRun is a script together with its arguments and its caller.
 type scriptRun struct {
@@ -115,7 +101,7 @@ type scriptExecution struct {
 	*scriptRun
 	tx *client.Tx
 	// computing is set while the execution holds one of the interpreters.
-	interpreters semaphore
+	interpreters semaphore.Semaphore
 	computing    bool
 	// wrote is set once the script has called a command that writes.
 	wrote bool
@@ -129,15 +115,17 @@ type scriptExecution struct {
 
 // resume waits until the script may use a CPU.
 func (e *scriptExecution) resume() error {
-	err := e.interpreters.acquire(e.tx.Context())
-	e.computing = err == nil
-	return err
+	e.computing = e.interpreters.Acquire(e.tx.Context()) == nil
+	if !e.computing {
+		return errScriptTimeout
+	}
+	return nil
 }
 
 func (e *scriptExecution) suspend() {
 	if e.computing {
 		e.computing = false
-		e.interpreters.release()
+		e.interpreters.Release()
 	}
 }
 

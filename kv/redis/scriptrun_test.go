@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/lua"
 	"github.com/holdfastdb/holdfast/kv/resp"
@@ -18,7 +19,7 @@ func TestSlowScriptsDoNotHoldUpQuickOnes(t *testing.T) {
 		store, err := client.Dial(t.Context(), client.Config{Endpoints: []string{"node"}, Dialer: dialNowhere})
 		require.NoError(t, err)
 		defer func() { _ = store.Close() }()
-		server := &Server{interpreters: make(semaphore, 1), slowInterpreters: make(semaphore, 1)}
+		server := &Server{interpreters: semaphore.New(1), slowInterpreters: semaphore.New(1)}
 		run := func(ctx context.Context, source string) error {
 			script, err := lua.Compile([]byte(source))
 			if err != nil {

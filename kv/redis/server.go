@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/service"
 )
@@ -72,7 +73,7 @@ type Server struct {
 	scripts    scriptCache
 	// interpreters bounds the scripts that use a CPU at the same time. Scripts that turn out to be
 	// slow move to slowInterpreters, which leaves half of the CPUs to everything else.
-	interpreters, slowInterpreters semaphore
+	interpreters, slowInterpreters semaphore.Semaphore
 	combiner                       combiner
 	// held is the memory of all connections.
 	held service.Budget
@@ -96,8 +97,8 @@ func Start(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("redis: %w", err)
 	}
 	s := &Server{cfg: cfg, store: store, started: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
-	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
-	s.slowInterpreters = make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1))
+	s.interpreters = semaphore.New(max(runtime.GOMAXPROCS(0), minInterpreters))
+	s.slowInterpreters = semaphore.New(max(runtime.GOMAXPROCS(0)/2, 1))
 	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, maxJobs: cfg.atOnce(maxCombined), queues: map[string]*jobQueue{}}
 	s.held.Limit = cmp.Or(cfg.MaxHeld, maxHeld)
 	s.scripts.maxBytes = int(s.held.Limit / 4)

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 )
 
 // Credentials are a certificate with its key, and the CAs that are trusted.
@@ -25,7 +27,7 @@ type Credentials struct {
 
 	loaded atomic.Pointer[loaded]
 	// handshakeSlots has an element for each handshake that is using a CPU.
-	handshakeSlots chan struct{}
+	handshakeSlots semaphore.Semaphore
 
 	reloader reloader
 	open     openConns
@@ -56,7 +58,7 @@ func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 // start reads the files for the first time.
 func (c *Credentials) start(log *slog.Logger) (*Credentials, error) {
 	c.log = cmp.Or(log, slog.Default())
-	c.handshakeSlots = make(chan struct{}, maxConcurrentHandshakes())
+	c.handshakeSlots = semaphore.New(maxConcurrentHandshakes())
 	c.reloader.lock = make(chan struct{}, 1)
 	f, err := c.readFiles()
 	if err != nil {

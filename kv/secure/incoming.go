@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 )
 
 // protocols are offered in each handshake: gRPC runs over HTTP/2.
@@ -48,7 +50,7 @@ func (c *Credentials) ServerHandshakeFor(offered []string, raw net.Conn) (net.Co
 		offered = protocols
 	}
 	c.handshakeSlots <- struct{}{}
-	defer func() { <-c.handshakeSlots }()
+	defer c.handshakeSlots.Release()
 	if c.loaded.Load().check(time.Now()) != nil {
 		c.refreshEarly() // the certificate may have been renewed at the last moment
 	}
@@ -114,7 +116,7 @@ func maxConcurrentHandshakes() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 type handshakeConn struct {
 	net.Conn
 	// handshakeSlots is nil after the handshake.
-	handshakeSlots chan struct{}
+	handshakeSlots semaphore.Semaphore
 }
 
 // Read implements net.Conn.
@@ -122,7 +124,7 @@ func (w *handshakeConn) Read(b []byte) (int, error) {
 	if w.handshakeSlots == nil {
 		return w.Conn.Read(b)
 	}
-	<-w.handshakeSlots
+	w.handshakeSlots.Release()
 	n, err := w.Conn.Read(b)
 	w.handshakeSlots <- struct{}{}
 	return n, err

@@ -89,9 +89,8 @@ func (x *Execution) awaitCleanup(ctx context.Context, id uint64) (found bool, er
 
 // runCleanup executes a cleanup for the call with the context ctx.
 func (s *Service) runCleanup(ctx context.Context, own *client.Client, id uint64, c *cleanup) {
-	select {
-	case s.detachedCleanups <- struct{}{}:
-		defer func() { <-s.detachedCleanups }()
+	if s.detachedCleanups.TryAcquire() {
+		defer s.detachedCleanups.Release()
 		timeout := endTimeout
 		if deadline, ok := ctx.Deadline(); ok {
 			timeout += time.Until(deadline)
@@ -99,7 +98,6 @@ func (s *Service) runCleanup(ctx context.Context, own *client.Client, id uint64,
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(s.stopping, timeout)
 		defer cancel()
-	default:
 	}
 	c.found, c.err = s.endLease(ctx, own, id)
 	if c.err != nil && s.Stopping() {

@@ -73,14 +73,12 @@ func (s *Service) Lock(ctx context.Context, from Origin, req LockRequest) (key [
 		deadline, _ := ctx.Deadline()
 		waiting, cancel := context.WithTimeout(context.Background(), min(req.Wait, time.Until(beforeDeadline(deadline))))
 		defer cancel()
-		select {
-		case s.lockCalls <- struct{}{}:
-		default:
+		if !s.lockCalls.TryAcquire() {
 			return Errorf(Overloaded, "too many calls wait for locks on this node: retry later, or use another node")
 		}
 		p, leaves, err := x.acquire(ctx, &req, waiting.Done())
 		if err == nil {
-			<-s.lockCalls
+			s.lockCalls.Release()
 			key, token = p.key, p.token
 			return nil
 		}
@@ -89,7 +87,7 @@ func (s *Service) Lock(ctx context.Context, from Origin, req LockRequest) (key [
 		if leaves {
 			mayRemain = !s.leave(x.Client, p, x.mayRepeat(ctx))
 		} else {
-			<-s.lockCalls
+			s.lockCalls.Release()
 			// An earlier call can no longer give up a place that this one has taken over.
 			mayRemain = p.mayHaveTakenOver() && isTransient(err, context.Cause(ctx))
 		}
@@ -163,7 +161,7 @@ func (x *Execution) mayRepeat(ctx context.Context) bool {
 func (s *Service) leave(c *client.Client, p *place, delay bool) bool {
 	left := make(chan bool, 1)
 	s.running.Go(func() { // the call itself still counts as running
-		defer func() { <-s.lockCalls }()
+		defer s.lockCalls.Release()
 		if delay {
 			sleep.For(s.stopping, reconnectWait)
 		}

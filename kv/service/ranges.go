@@ -41,7 +41,7 @@ func (s *Service) List(ctx context.Context, from Origin, spec client.ListSpec) (
 	err = s.executeLogged(ctx, from, call, "List", spec.Range(), func(ctx context.Context, x *Execution) (err error) {
 		select {
 		case s.lists <- struct{}{}:
-			defer func() { <-s.lists }()
+			defer s.lists.Release()
 		case <-time.After(maxListWait):
 			return ErrOverloaded
 		case <-ctx.Done():
@@ -64,12 +64,10 @@ func (s *Service) DeleteRange(ctx context.Context, from Origin, spec client.List
 		Permissions: func(p *auth.Permit) error { return CheckRangeDelete(p, spec.Range()) },
 	}
 	err = s.executeLogged(ctx, from, call, "DeleteRange", spec.Range(), func(ctx context.Context, x *Execution) (err error) {
-		select {
-		case s.rangeDeletes <- struct{}{}:
-			defer func() { <-s.rangeDeletes }()
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := s.rangeDeletes.Acquire(ctx); err != nil {
+			return err
 		}
+		defer s.rangeDeletes.Release()
 		deleteRange := x.Client.DeleteRange
 		if inSteps {
 			deleteRange = x.Client.DeleteRangeInSteps

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -49,14 +50,14 @@ type Service struct {
 	// wait behind bulk work.
 	data, coordination lazyClient
 	// lists, rangeDeletes and lockCalls have one element for each such call in progress.
-	lists, rangeDeletes, lockCalls chan struct{}
+	lists, rangeDeletes, lockCalls semaphore.Semaphore
 	late                           lateParts
 	isolation                      isolation
 	problems
 	// cleanups maps the IDs of ended leases to their *cleanup, until its result has been reported.
 	// detachedCleanups has one element for each cleanup that may outlive its call.
 	cleanups         sync.Map
-	detachedCleanups chan struct{}
+	detachedCleanups semaphore.Semaphore
 
 	// stopping ends the calls that wait, and closed ends all work.
 	stopping, closed context.Context
@@ -73,8 +74,8 @@ type Service struct {
 // it.
 func New(cfg Config) *Service {
 	s := &Service{
-		cfg: cfg, lists: make(chan struct{}, maxLists), rangeDeletes: make(chan struct{}, maxRangeDeletes),
-		lockCalls: make(chan struct{}, maxLockCalls), detachedCleanups: make(chan struct{}, maxDetachedCleanups),
+		cfg: cfg, lists: semaphore.New(maxLists), rangeDeletes: semaphore.New(maxRangeDeletes),
+		lockCalls: semaphore.New(maxLockCalls), detachedCleanups: semaphore.New(maxDetachedCleanups),
 	}
 	s.data.cfg, s.coordination.cfg = cfg.Client, cfg.Client
 	s.data.cfg.MaxQueued = maxQueued

@@ -108,6 +108,7 @@ func (e *execution) converse() {
 	e.Cluster, e.Operator = c.primary.Cluster, c.primary.operator.machine
 	c.commands = &clidialog.Dialog{Session: c.session, Site: c.primary.Site, Dir: e.TempDir()}
 	c.play(ctx)
+	c.inspectAtRest(ctx)
 	c.primary.close(ctx)
 	if c.standby != nil {
 		c.standby.close(ctx)
@@ -145,6 +146,22 @@ func (c *conversation) play(ctx context.Context) {
 		c.standby.restrict(ctx)
 		c.standby.auditStatus(ctx)
 	}
+}
+
+// inspectAtRest requires that the nodes, whose clients are idle, are like nodes that have just
+// started. They hold nothing for clients, and what they report does not change when they restart,
+// which empties their caches and replaces all leaders.
+func (c *conversation) inspectAtRest(ctx context.Context) {
+	p := c.primary
+	p.Close(ctx)
+	for _, n := range p.Nodes {
+		if !c.session.Ended() {
+			awaitRelease(ctx, newProber(c.Run), n)
+			c.restart(ctx, n)
+		}
+	}
+	p.auditStatus(ctx)
+	p.Audit(ctx)
 }
 
 func etcdPut(key string, size int) *etcdpb.Command {
@@ -199,10 +216,13 @@ func (c *conversation) restartNode(ctx context.Context) {
 	c.primary.round(ctx, afterRestart)
 }
 
-// restartAny restarts a node. The streams and the waiting calls at the others must not notice.
 func (c *conversation) restartAny(ctx context.Context) {
+	c.restart(ctx, dialog.Pick(c.session, c.primary.Nodes...))
+}
+
+// restart restarts a node. The streams and the waiting calls at the others must not notice.
+func (c *conversation) restart(ctx context.Context, n *Node) {
 	p := c.primary
-	n := dialog.Pick(c.session, p.Nodes...)
 	p.Keys.Leave(ctx, n.Number-1)
 	for _, name := range dialogKeyspaces {
 		p.Keyspaces[name].Leave(ctx, n.Number-1)

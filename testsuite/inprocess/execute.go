@@ -100,7 +100,9 @@ func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup, 
 		if abandoned := last.Swap(e); abandoned != nil {
 			abandoned.removeTempDirs(t)
 		}
+		requireFree := r.watchSemaphores()
 		play(e)
+		requireFree()
 	})
 	e := last.Load()
 	e.removeTempDirs(t)

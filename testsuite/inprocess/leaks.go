@@ -6,19 +6,25 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// OracleLeaks requires that a node releases the memory that it has charged to clients and peers. A
-// leak in this accounting harms nobody within a short run, but in the end the node rejects all
-// requests as overloaded.
+// OracleLeaks requires that a node releases the memory that it has charged to clients and peers,
+// and the slots of all its semaphores. A leak harms nobody within a short run, but in the end the
+// node rejects all requests as overloaded.
 const OracleLeaks = "leaks"
 
 // leakBound is how long a node may hold memory for a client that is gone. It allows for connections
@@ -133,4 +139,38 @@ func heldMemory(gauges map[string]float64) error {
 		}
 	}
 	return nil
+}
+
+// semaphoreSites has, for each bubble of a run, a *sync.Map from its semaphores to the places in
+// the code that have created them.
+var semaphoreSites sync.Map
+
+func init() {
+	semaphore.OnNew = func(s semaphore.Semaphore) {
+		if sites, isRun := semaphoreSites.Load(bubble.Name()); isRun {
+			_, file, line, _ := runtime.Caller(2)
+			sites.(*sync.Map).Store(s, fmt.Sprintf("%s/%s:%d", path.Base(path.Dir(file)), path.Base(file), line))
+		}
+	}
+}
+
+// watchSemaphores notes the semaphores that the caller's bubble creates. The function that it
+// returns requires that they are all free, and must be called when all goroutines have ended.
+func (r *Run) watchSemaphores() (requireFree func()) {
+	var sites sync.Map
+	semaphoreSites.Store(bubble.Name(), &sites)
+	return func() {
+		semaphoreSites.Delete(bubble.Name())
+		var leaking []string
+		for s, site := range sites.Range {
+			r.Count("semaphores inspected", 1)
+			if len(s.(semaphore.Semaphore)) > 0 {
+				leaking = append(leaking, site.(string))
+			}
+		}
+		if len(leaking) > 0 {
+			slices.Sort(leaking)
+			r.Report(verdict.Violationf(OracleLeaks, "slots", "all nodes have stopped, but these semaphores still have holders: %v", leaking))
+		}
+	}
 }

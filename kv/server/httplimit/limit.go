@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/semaphore"
 )
 
 const (
@@ -21,7 +23,7 @@ type Limiter struct {
 	net.Listener
 	maxConns int
 	// slots has an element for each expensive request that is running.
-	slots chan struct{}
+	slots semaphore.Semaphore
 
 	mu    sync.Mutex
 	conns map[net.Conn]*usage
@@ -41,7 +43,7 @@ type usageKey struct{}
 // New returns the listener that server must serve, and sets the server's ConnState and ConnContext.
 // maxExpensive must be less than maxConns.
 func New(server *http.Server, listener net.Listener, maxConns, maxExpensive int) *Limiter {
-	l := &Limiter{Listener: listener, maxConns: maxConns, slots: make(chan struct{}, maxExpensive), conns: map[net.Conn]*usage{}}
+	l := &Limiter{Listener: listener, maxConns: maxConns, slots: semaphore.New(maxExpensive), conns: map[net.Conn]*usage{}}
 	server.ConnState = l.noteState
 	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		l.mu.Lock()
@@ -113,7 +115,7 @@ func (l *Limiter) Expensive(next http.Handler) http.Handler {
 		l.setExpensive(u, true)
 		defer func() {
 			l.setExpensive(u, false)
-			<-l.slots
+			l.slots.Release()
 		}()
 		next.ServeHTTP(w, r)
 	})

@@ -43,7 +43,7 @@ func runOnce(t *testing.T, f func(*testing.T)) (stuck any, frozen Freeze) {
 	go func() {
 		defer func() { ended <- recover() }()
 		synctest.Test(t, func(t *testing.T) {
-			name <- ownBubble()
+			name <- Name()
 			notePassingTime(&advanced, maxPulses)
 			f(t)
 		})
@@ -130,8 +130,8 @@ const maxStacks = 12
 
 var bubbleName = regexp.MustCompile(`synctest bubble \d+\b`)
 
-// ownBubble returns the name that stacks have for the caller's bubble.
-func ownBubble() string {
+// Name returns the name that stacks have for the caller's bubble.
+func Name() string {
 	header := make([]byte, 256)
 	return bubbleName.FindString(string(header[:runtime.Stack(header, false)]))
 }
@@ -153,7 +153,7 @@ func stacksOf(bubble string) []string {
 // Stacks returns the stacks of some other goroutines of the caller's bubble, newest first, to
 // explain a violation.
 func Stacks() string {
-	stacks := slices.DeleteFunc(stacksOf(ownBubble()), func(stack string) bool {
+	stacks := slices.DeleteFunc(stacksOf(Name()), func(stack string) bool {
 		return strings.Contains(stack, "synctest.Run") || strings.Contains(stack, "testingSynctestTest(")
 	})
 	slices.Reverse(stacks)

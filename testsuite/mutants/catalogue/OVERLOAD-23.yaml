@@ -11,5 +11,5 @@ edits:
     new: 'c, joined := &cleanup{done: make(chan struct{}), reported: make(chan struct{})}, entry == nil'
   - package: kv/service
     func: Service.runCleanup
-    old: 'case s.detachedCleanups <- struct{}{}:'
-    new: 'case chan struct{}(nil) <- struct{}{}:'
+    old: 's.detachedCleanups.TryAcquire()'
+    new: 'false'
