@@ -202,6 +202,21 @@ use_schedule() {
 	fi
 }
 
+# The README names these releases of Go, and testsuite/schedule has edits for each.
+readonly GO_RELEASES='1.26 1.27'
+
+# go_versions prints the versions of Go that the go command can download, oldest first.
+go_versions() { go list -m -versions go | tr ' ' '\n' | grep '^[0-9]'; }
+
+# release_of turns a version such as go1.27.5 or 1.28rc1 into its release.
+release_of() { sed -E 's/^(go)?([0-9]+\.[0-9]+).*/\2/' <<<"$1"; }
+
+# use_go makes the following commands use a version of Go, which the go command downloads.
+use_go() {
+	export GOTOOLCHAIN=go$1
+	go version
+}
+
 # chaos_in_process runs real servers in one process: chaos_in_process FIRST_SEED COUNT [FLAG...].
 chaos_in_process() {
 	HOLDFAST_IN_PROCESS=$1-$(($1 + $2 - 1)) go_test -count=1 "${@:3}" -run TestChaosInProcess ./testsuite

@@ -17,7 +17,7 @@ permissions:
 jobs:
   search:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,7 +27,7 @@ jobs:
       - run: .ci/search
         env:
           SEARCH_SEED: ${{ inputs.seed }}
-        timeout-minutes: 80 # leaves time for the upload
+        timeout-minutes: 110 # leaves time for the upload
       - if: always()
         run: sed 's/^/    /' runs/search/summary.txt >>"$GITHUB_STEP_SUMMARY" || true
       - if: failure()

@@ -6,7 +6,7 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version: 1.26.x # the seeded scheduler edits the runtime of this version
+        go-version: 1.26.x # the search also tests with the other supported release
         cache-dependency-path: |
           **/go.sum
           tools.sum
