@@ -16,7 +16,7 @@ func Partition(seed uint64, partitions int, key []byte) int {
 	if partitions < 1 {
 		panic(fmt.Sprintf("hashing: %d partitions cannot hold a key", partitions))
 	}
-	return partitionOf(hash(seed, key), partitions)
+	return partitionOf(Hash(seed, key), partitions)
 }
 
 // partitionOf scales a hash to 1..partitions. The high word of the product has no modulo bias, and
@@ -35,11 +35,11 @@ func rangeStart(i, partitions int) uint64 {
 	return start
 }
 
-// hash is xxhash64 with a seed. The digest stays on the stack.
-func hash(seed uint64, b []byte) uint64 {
-	var d xxhash.Digest
+// Hash returns the position of a key on the ring, which is its xxhash64 with the seed.
+func Hash(seed uint64, key []byte) uint64 {
+	var d xxhash.Digest // It stays on the stack.
 	d.ResetWithSeed(seed)
-	_, _ = d.Write(b) // never fails
+	_, _ = d.Write(key) // never fails
 	return d.Sum64()
 }
 
@@ -48,7 +48,7 @@ func pointOf(seed, node, virtual uint64) uint64 {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:8], node)
 	binary.LittleEndian.PutUint64(b[8:], virtual)
-	return hash(seed, b[:])
+	return Hash(seed, b[:])
 }
 
 // Tag returns the tag of a key, and whether it has one: the bytes between the first '{' and the

@@ -35,7 +35,7 @@ func TestHashIsTheRealXXH64(t *testing.T) {
 		{math.MaxUint64, "asdf", 0x9a2fd8473be539b6},
 		{54321, ishmael, 0x1736d186daf5d1cd},
 	} {
-		require.Equal(t, x.want, hash(x.seed, []byte(x.in)), "%+v", x)
+		require.Equal(t, x.want, Hash(x.seed, []byte(x.in)), "%+v", x)
 	}
 }
 

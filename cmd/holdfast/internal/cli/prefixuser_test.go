@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -45,4 +46,16 @@ func TestUserWithAPrefixSortsAndMeasures(t *testing.T) {
 	require.Equal(t, "Deleted 4 keys\n", p.output("delete --prefix job/"))
 	p.output("bench --prefix job/ --ops get --keys 1 --clients 1 --duration 10ms")
 	require.Contains(t, p.output("scan --prefix job/k"), "job/k0")
+}
+
+// A user who may not see the status of nodes learns from the routing table where a key is.
+func TestUserWithAPrefixLocatesKeys(t *testing.T) {
+	p, token := startWithPrefixUser(t, "--read --write")
+	p.output("put job/1 a")
+	layout, err := p.dial("").Layout(t.Context())
+	require.NoError(t, err)
+	want := fmt.Sprintf(`^hash       [0-9a-f]{16}\npartition  %d of 2\nnodes      1\nleader     `, layout.PartitionOf([]byte("job/1")))
+	require.Regexp(t, want+`node 1\n$`, p.output("locate job/1"))
+	p.env["HOLDFAST_TOKEN_FILE"] = token
+	require.Regexp(t, want+`(node 1 \(last known\)|none at the moment)\n$`, p.output("locate job/1"))
 }

@@ -23,7 +23,7 @@ func (a *App) shellCommand() *cobra.Command {
 		Args: exit.Args(0, 0),
 	}
 	conn := connect.Flags(c, dev.DefaultEndpoints())
-	c.Flags().BoolVar(&timing, "timing", false, "show the duration of each command (always on a terminal)")
+	c.Flags().BoolVar(&timing, "timing", false, "show the duration of each command, and the node that answered (always on a terminal)")
 	expiry := keyops.ExpiryFlags(c, "the keys of PUT, CAS and INCR")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cl, err := conn.Dial(c.Context())

@@ -44,7 +44,7 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 			}
 			streams.Data("http://%s/", listener.Addr())
 			streams.Talk("open this address in a browser; Ctrl-C stops")
-			return Serve(c.Context(), listener, o)
+			return Serve(c.Context(), listener, o, func(*cluster.Overview) {})
 		},
 	}
 	o.AddFlags(c, endpoints, 5*time.Second, "timeout of one refresh of the page")
@@ -53,16 +53,24 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 	return c
 }
 
-// Serve serves the page until ctx ends. ctx carries the client certificate (connect.WithTLS).
-func Serve(ctx context.Context, listener net.Listener, o connect.Options) error {
+// Serve serves the page until ctx ends. ctx carries the client certificate (connect.WithTLS). adapt
+// may change each state before it is shown.
+func Serve(ctx context.Context, listener net.Listener, o connect.Options, adapt func(*cluster.Overview)) error {
 	a := newAsker(ctx, o)
+	state := func(ctx context.Context) (*cluster.Overview, error) {
+		v, err := a.state(ctx)
+		if err == nil {
+			adapt(v)
+		}
+		return v, err
+	}
 	busy := make(chan struct{}, 1)
 	var recording sync.WaitGroup
 	defer recording.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	recording.Go(func() { record(ctx, busy, a.recent) })
-	return loopback.Serve(ctx, listener, newHandler(busy, a.state, a.recent))
+	return loopback.Serve(ctx, listener, newHandler(busy, state, a.recent))
 }
 
 // recordInterval is how often the console fetches the samples of the nodes, which take one every

@@ -89,7 +89,7 @@ func Command(streams *style.Streams, format *style.Format, page Console) *cobra.
 	f.StringVar(&o.etcd, serve.EtcdFlag, defaultEtcd, "address for etcd clients, or NAME=ADDRESS to name their keyspace (empty = none); with --secure only if it is given, and on node 1")
 	f.StringVar(&o.console, "console-listen", page.Listen, "loopback address of the web console (empty = none)")
 	f.BoolVar(&o.noShell, "no-shell", false, "serve until SIGINT or SIGTERM, without a shell")
-	f.BoolVar(&o.timing, "timing", false, "show the duration of each command (always on a terminal)")
+	f.BoolVar(&o.timing, "timing", false, "show the duration of each command, and the node that answered (always on a terminal)")
 	f.StringVar(&o.logLevel, "log-level", "info", "level of dev.log: debug, info, warn or error")
 	f.DurationVar(&o.deadAfter, "dead-after", 30*time.Second, serve.DeadAfterHelp)
 	f.DurationVar(&o.timeout, "timeout", 5*time.Second, "timeout of a shell command")
@@ -242,7 +242,7 @@ func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
 		streams.Talk("Ctrl-C stops the cluster.")
 		return
 	}
-	try := "PUT user1 john, NODES, KILL LEADER, GET user1"
+	try := "PUT user1 john, LOCATE user1, KILL LEADER, GET user1, NODES"
 	if c.Sharded() {
 		try += ", JOIN, PLACEMENT"
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/build"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyspaces"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
@@ -27,7 +28,7 @@ const defaultEtcd = "127.0.0.1:2379"
 type Console struct {
 	// Listen is its default address.
 	Listen string
-	Serve  func(context.Context, net.Listener, connect.Options) error
+	Serve  func(context.Context, net.Listener, connect.Options, func(*cluster.Overview)) error
 }
 
 // services run separately from the nodes, so that they keep running when a node is killed.
@@ -48,9 +49,9 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 			return err
 		}
 		s.console = l.Addr().String()
-		cluster := connect.Options{Endpoints: c.Endpoints(), Timeout: o.timeout}
+		conn := connect.Options{Endpoints: c.Endpoints(), Timeout: o.timeout}
 		s.running.Go(func() {
-			if err := o.page.Serve(ctx, l, cluster); err != nil {
+			if err := o.page.Serve(ctx, l, conn, adviseShell); err != nil {
 				c.log.Error("the console has stopped", "error", err)
 			}
 		})

@@ -38,6 +38,8 @@ type TTL struct {
 	// Milliseconds is 0 if the key does not expire.
 	Milliseconds int64  `json:"ttl_ms,omitempty"`
 	Version      uint64 `json:"version,omitempty"`
+	// Node has served the read.
+	Node uint64 `json:"-"`
 }
 
 // Text describes the TTL of a key that exists.
@@ -49,12 +51,12 @@ func (t TTL) Text() string {
 }
 
 // ReadTTL returns the remaining TTL of a key.
-func ReadTTL(ctx context.Context, cl *client.Client, conn *connect.Options, key []byte) (TTL, error) {
-	res, err := cl.TTL(ctx, key)
+func ReadTTL(ctx context.Context, cl *client.Client, conn *connect.Options, key []byte, opts ...client.Option) (TTL, error) {
+	res, err := cl.TTL(ctx, key, opts...)
 	if err != nil {
 		return TTL{}, conn.Explain(err, "read the TTL of "+style.Bytes(key))
 	}
-	return TTL{Key: key, Found: res.Found, Milliseconds: res.TTL.Milliseconds(), Version: res.Version}, nil
+	return TTL{Key: key, Found: res.Found, Milliseconds: res.TTL.Milliseconds(), Version: res.Version, Node: res.Node}, nil
 }
 
 // TTLChange is the result of setting or removing a TTL, in the form of the JSON output.

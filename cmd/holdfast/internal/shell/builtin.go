@@ -34,15 +34,25 @@ func put(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "put "+style.Bytes([]byte(args[0])))
 	}
+	s.answeredBy = w.Node
 	return s.Print(fmt.Sprintf("OK (version %d)", w.Version), keyops.PutJSON{Key: style.Blob(args[0]), Version: w.Version})
 }
 
 func get(ctx context.Context, s *Session, args []string) error {
-	r, err := s.Client.Get(ctx, []byte(args[0]))
+	r, err := s.Client.Get(ctx, []byte(args[0]), client.WithFollower())
 	if err != nil {
 		return s.Cluster.Explain(err, "get "+style.Bytes([]byte(args[0])))
 	}
+	s.answeredBy = r.Node
 	return s.printGet(args[0], &r.ItemResult)
+}
+
+func locate(ctx context.Context, s *Session, args []string) error {
+	l, err := keyops.Locate(ctx, &s.Cluster, []byte(args[0]))
+	if err != nil {
+		return err
+	}
+	return s.Print(l.Text(), l)
 }
 
 func (s *Session) printGet(key string, r *client.ItemResult) error {
@@ -61,6 +71,7 @@ func remove(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
 	}
+	s.answeredBy = e.Node
 	text := "Value not found"
 	if e.Found {
 		text = "Deleted"
@@ -93,6 +104,7 @@ func compareAndSet(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "compare-and-set "+style.Bytes([]byte(args[0])))
 	}
+	s.answeredBy = res.Node
 	text := fmt.Sprintf("OK (version %d)", res.Version)
 	if res.ConditionFailed {
 		text = "Not changed: the key " + keyops.ActualState(&res.ItemResult)
@@ -241,7 +253,8 @@ func help(_ context.Context, s *Session, args []string) error {
 		}
 		s.Streams.Data("  %-46s %s", c.signature(), c.Help)
 	}
-	s.Streams.Data("\nPUT, CAS and INCR remove the key's TTL, unless they end with --ttl 30s or --keep-ttl.")
+	s.Streams.Data("\nGET and TTL take turns among the replicas of their key, and are linearizable. Writes go to the leader.")
+	s.Streams.Data("PUT, CAS and INCR remove the key's TTL, unless they end with --ttl 30s or --keep-ttl.")
 	s.Streams.Data("Commands are case-insensitive. Quote arguments that contain spaces: PUT greeting 'hello world'.")
 	s.Streams.Data(`Double quotes allow escapes: PUT key "two\nlines and a byte \xff".`)
 	return nil

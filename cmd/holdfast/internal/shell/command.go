@@ -81,8 +81,9 @@ func builtin() []Command {
 		{Name: "BEGIN", Help: "begin a transaction: COMMIT applies the commands that follow atomically", Run: begin, InTxn: notInTxn},
 		{Name: "COMMIT", Help: "apply the transaction, unless a key that it read has changed", Run: noTxn, InTxn: commit},
 		{Name: "ROLLBACK", Aliases: []string{"ABORT"}, Help: "discard the transaction", Run: noTxn, InTxn: rollback},
+		{Name: "LOCATE", Usage: "KEY", Help: "show the hash of a key, its partition, its nodes and their leader", Min: 1, Max: 1, Keys: true, Run: locate},
 		{Name: "STATUS", Help: "show which nodes are reachable and what each one leads", Run: status},
-		{Name: "TIMING", Usage: "ON | OFF", Help: "show how long each command took", Min: 1, Max: 1, Run: timing},
+		{Name: "TIMING", Usage: "ON | OFF", Help: "show how long each command took, and which node answered", Min: 1, Max: 1, Run: timing},
 		{Name: "HELP", Aliases: []string{"?"}, Usage: "[COMMAND]", Help: "show the commands", Max: 1, Run: help},
 		{Name: "EXIT", Aliases: []string{"QUIT"}, Help: "exit the shell (also Ctrl-D)", Run: leave},
 	}

@@ -21,4 +21,6 @@
 //	         command has not ended yet, ends the program gracefully.
 //	SHELL-5  Between BEGIN and COMMIT nothing is written. Without a terminal, COMMIT rejects a
 //	         transaction in which a command failed, and one without a COMMIT is a failure.
+//	SHELL-6  Outside a transaction, GET and TTL go to the replicas of their key in round-robin
+//	         order, as linearizable follower reads.
 package shell

@@ -29,7 +29,7 @@ type Session struct {
 	// Cluster has the options with which Client was dialed. Its Timeout bounds each command, unless
 	// it is 0.
 	Cluster connect.Options
-	// Timing shows how long each command took.
+	// Timing shows how long each command took, and which node answered.
 	Timing bool
 	// Expiry applies to the writes that have no option for their TTL.
 	Expiry keyops.Expiry
@@ -40,8 +40,10 @@ type Session struct {
 	keys     []string      // recent ones, for completion
 	txn      *txn          // between BEGIN and COMMIT
 	expiry   keyops.Expiry // of the current command
-	over     bool
-	first    error // the first failure
+	// answeredBy is the node that has served the current command, or 0 if that was not one node.
+	answeredBy uint64
+	over       bool
+	first      error // the first failure
 }
 
 // Run reads and executes commands until the input ends or the user leaves.
@@ -110,6 +112,7 @@ func (s *Session) end() error {
 // Execute runs one line and prints its result or its error.
 func (s *Session) Execute(ctx context.Context, line string) {
 	begin := time.Now()
+	s.answeredBy = 0
 	ran, err := s.execute(ctx, line)
 	if err != nil {
 		if s.txn != nil {
@@ -121,7 +124,11 @@ func (s *Session) Execute(ctx context.Context, line string) {
 		s.printError(err)
 	}
 	if ran && s.Timing {
-		s.Streams.Talk("%s", s.Streams.ErrPaint().Dim("("+style.Duration(time.Since(begin))+")"))
+		note := style.Duration(time.Since(begin))
+		if s.answeredBy != 0 {
+			note += fmt.Sprint(", node ", s.answeredBy)
+		}
+		s.Streams.Talk("%s", s.Streams.ErrPaint().Dim("("+note+")"))
 	}
 }
 

@@ -235,7 +235,7 @@ func TestHelpAndTiming(t *testing.T) {
 		require.Contains(t, out, c.signature())
 	}
 	require.Contains(t, out, "PUT KEY VALUE [--ttl TTL | --keep-ttl]: store a value\n")
-	require.Regexp(t, `^\(\S+\)\n\(\S+\)\n$`, talked)
+	require.Regexp(t, `^\(\S+\)\n\(\S+, node 1\)\n$`, talked)
 }
 
 // Completion offers commands in the case that the user types, and used keys.

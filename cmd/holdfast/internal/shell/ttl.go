@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
 func showTTL(ctx context.Context, s *Session, args []string) error {
-	ttl, err := keyops.ReadTTL(ctx, s.Client, &s.Cluster, []byte(args[0]))
+	ttl, err := keyops.ReadTTL(ctx, s.Client, &s.Cluster, []byte(args[0]), client.WithFollower())
 	if err != nil {
 		return err
 	}
+	s.answeredBy = ttl.Node
 	return s.printIfFound(ttl.Found, ttl.Text(), ttl)
 }
 
