@@ -15,7 +15,7 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // meanings explain the outcomes.
 var meanings = map[verdict.Outcome]string{
-	verdict.Pass:     "Every check finished and found nothing wrong, and the run exercised everything that it was meant to test.",
+	verdict.Pass:     "Every check finished and found nothing wrong, and the run has the evidence that a pass requires.",
 	verdict.Violated: "The system returned, decided or stored something wrong. This is a bug in the system, in its settings, or in the check.",
 	verdict.Stalled:  "No response was wrong, but the system did not recover in time after all faults had ended.",
 	verdict.Unknown:  "Inconclusive: a check reached its limit. Nothing wrong was found in what was checked.",

@@ -24,12 +24,15 @@ const Legend = `  faults     faults that took effect
   Porcupine  share of contended operations that this second checker decided`
 
 // Row describes one run in a line of a table. For an inconclusive run, further lines say what it
-// has missed.
+// has missed. One also explains a pass without faults.
 func Row(p *plan.Plan, v *verdict.Verdict) string {
 	e := &v.Evidence
 	operations := outcomesOf(e, "operations")
 	lines := []string{fmt.Sprintf(rowFormat, p.Seed, outcome(v.Outcome), p.Nodes, sum(faultsOf(e)),
 		operations.total(), operations.acknowledged, e.Count(run.CounterReadBack), decidedShare(e))}
+	if sum(faultsOf(e)) == 0 && e.Count("load trials") > 0 {
+		lines = append(lines, "       a load trial, which has a disturbance in place of faults")
+	}
 	if v.Outcome == verdict.Vacuous {
 		for _, reason := range v.Reasons {
 			lines = append(lines, Wrap("       ", briefly(reason)))
