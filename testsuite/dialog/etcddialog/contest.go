@@ -65,7 +65,7 @@ func (c contest) draw() *dialog.Contest[model] {
 	for _, kinds := range dialog.DrawCallers(c.Session, kinds...) {
 		var moves []*move
 		for _, kind := range kinds {
-			if kind.weight == 0 {
+			if kind.method == etcdtest.Lock || kind.method == etcdtest.Campaign {
 				moves = append(moves, c.lockAndUnlock(kind.method)...)
 			} else {
 				moves = append(moves, c.move(c.Dialog.draw(kind)))

@@ -99,12 +99,14 @@ func (d *Dialog) contendForLock(ctx context.Context) {
 		shared.leases = append(shared.leases, d.idleLease(ctx))
 	}
 	lock, getLock := (*Dialog).collectLock, (*Dialog).collectGetLock
-	d.play(ctx, shared, []func(*Dialog){lock, lock, lock, lock, lock, getLock, (*Dialog).collectRevocation}, func(auditor *Dialog) {
+	audit := func(auditor *Dialog) {
+		// Each caller has released what it acquired, so no place may remain.
+		isFree := func(m *Dialog) []*Dialog { return dialog.If(len(m.queues[shared.lockName]) == 0, m) }
 		auditor.collectGetLock()
-		auditor.focus.moves[0].Steps = append(auditor.focus.moves[0].Steps, func(m *Dialog) []*Dialog {
-			return dialog.If(len(m.queues[shared.lockName]) == 0, m)
-		})
-	})
+		read := auditor.focus.moves[0]
+		read.Steps = append(read.Steps, isFree)
+	}
+	d.play(ctx, shared, []func(*Dialog){lock, lock, lock, lock, lock, getLock, (*Dialog).collectRevocation}, audit)
 }
 
 // idleLease returns an old or a new lease for which no call waits.
