@@ -179,7 +179,7 @@ func (r *runner) unplaced() string {
 			return orphan
 		}
 	}
-	return cmp.Or(r.unbalanced(t), r.unnamed(t))
+	return cmp.Or(r.unbalanced(t), r.outdated(t), r.unnamed(t))
 }
 
 // unnamed returns a deaf node that has replicas to take, but that the driver's status does not
@@ -264,26 +264,6 @@ func (r *runner) misplaced(t *placement.State, p *placement.Partition) string {
 	return ""
 }
 
-// crowdedZone returns a zone that has at least two replicas of a partition more than another one in
-// which a node could take one (RING-3). A node without a zone is its own zone.
-func crowdedZone(t *placement.State, holders, useful []uint64) string {
-	zoneOf := func(id uint64) string { return cmp.Or(t.Node(id).Zone, fmt.Sprint("of node ", id)) }
-	replicas := map[string]int{}
-	for _, id := range holders {
-		replicas[zoneOf(id)]++
-	}
-	for _, free := range useful {
-		for _, holder := range holders {
-			crowded, sparse := zoneOf(holder), zoneOf(free)
-			if !slices.Contains(holders, free) && replicas[crowded] >= replicas[sparse]+2 {
-				return fmt.Sprintf("zone %s has %d of its replicas, but zone %s has %d and the free node %d",
-					crowded, replicas[crowded], sparse, replicas[sparse], free)
-			}
-		}
-	}
-	return ""
-}
-
 // known counts the members that are in the table. An initial member that never reported may remain.
 func known(t *placement.State, c confchange.Config) (n int) {
 	for _, m := range c.Members {
@@ -350,31 +330,4 @@ func (r *runner) undecided(t *placement.State, rep *replica.Replica) bool {
 	}
 	leader := r.cluster.LeaderOf(rep.Group())
 	return rep.ID().Generation() > r.cluster.Member(leader).Replica(rep.Group()).Raft().CommittedConfiguration().Generation
-}
-
-// unbalanced returns a running node that has at least two replicas more, or fewer, than another one
-// of the same weight, if zones do not require that.
-func (r *runner) unbalanced(t *placement.State) string {
-	useful := r.useful(t)
-	count := map[uint64]int{}
-	for i := range t.Partitions {
-		if p := &t.Partitions[i]; p.Group != placement.MetaGroup {
-			for _, id := range p.Replicas {
-				count[id]++
-			}
-		}
-	}
-	for _, a := range useful {
-		if t.Node(a).Zone != "" {
-			return ""
-		}
-	}
-	for _, a := range useful {
-		for _, b := range useful {
-			if t.Node(a).Weight == t.Node(b).Weight && count[a] > count[b]+2 {
-				return fmt.Sprintf("node %d has %d replicas, node %d of the same weight %d", a, count[a], b, count[b])
-			}
-		}
-	}
-	return ""
 }
