@@ -4,8 +4,6 @@ origin: own
 source: "package node, NODE-36"
 oracles: [liveness/load]
 load: true
-quick: true
-seeds: 70
 specification:
   class: not-safety
 edits:
