@@ -18,7 +18,8 @@ func TestClientHasFewDependencies(t *testing.T) {
 	const ours = "github.com/holdfastdb/holdfast/"
 	require.Equal(t, []string{
 		"github.com/cespare/xxhash/v2",
-		ours + "hashing", ours + "internal/sleep", ours + "kv/client", ours + "kv/client/core", ours + "kv/env", ours + "kv/feature",
+		ours + "hashing", ours + "internal/semaphore", ours + "internal/sleep",
+		ours + "kv/client", ours + "kv/client/core", ours + "kv/env", ours + "kv/feature",
 		ours + "kv/flow", ours + "kv/grpcio/dial", ours + "kv/kvop", ours + "kv/kvpb", ours + "kv/ordered", ours + "kv/secure",
 		ours + "kv/versions",
 		"github.com/planetscale/vtprotobuf",
