@@ -318,3 +318,17 @@ func TestQueueKeysShareAPartition(t *testing.T) {
 		require.Equal(t, tags, endings == 0)
 	}
 }
+
+// The wait of a watch is also how long a silent node holds it up, so it grows only with time.
+func TestProgressDoesNotLengthenTheWaitOfALocksWatch(t *testing.T) {
+	q := joinQueue(t, false, 4, 5)
+	q.now = q.l.Deadline()
+	q.ops()
+	require.Equal(t, lockFirstWait, q.watch.Watch.Wait)
+	for _, continues := range []bool{true, true, true, true, false} {
+		q.index++
+		q.done(q.watch, &Result{Index: q.index, Watched: &Watched{More: continues}})
+	}
+	q.ops()
+	require.Equal(t, 2*lockFirstWait, q.watch.Watch.Wait)
+}

@@ -79,7 +79,8 @@ func (w *lockWatch) update(r *Result) error {
 		return nil
 	}
 	w.after = r.Index
-	if len(r.Watched.Changes) == 0 {
+	// A request that continues has only reported progress, which a busy partition does at any rate.
+	if len(r.Watched.Changes) == 0 && !r.Watched.More {
 		w.wait = min(2*w.wait, lockMaxWait)
 	}
 	for _, c := range r.Watched.Changes {
