@@ -89,8 +89,8 @@ func TestFirstScreenHasGuideAndFaults(t *testing.T) {
 		{"Write a value", "requests", "write k1 = v1: done"},
 		{"Cut off and write", "events", "leads term 3"},
 		{"Reconnect", "events", "Node 3 is connected to the others again"},
-		{"Kill two and write", "requests", "write k1 = v3: waiting"},
-		{"Restart the nodes", "requests", "write k1 = v3: done"},
+		{"Kill two and write", "requests", "write k2 = v3: waiting"},
+		{"Restart the nodes", "requests", "write k2 = v3: done"},
 	} {
 		requireFirstScreens(t, b, step.button)
 		require.NotContains(t, b.Text(step.id), step.effect)

@@ -83,7 +83,8 @@ export const steps = [
     button: "Kill two and write",
     actions(run, at) {
       const dead = having(run, "kill", at), followers = nodes.filter(n => !dead.includes(n) && n !== leader(run, at));
-      return [...followers.slice(0, Math.max(0, 2 - dead.length)).map(node => ({ do: "kill", node })), { do: "write" }];
+      // The first key keeps its value, so that the check can show that the kills have not lost it.
+      return [...followers.slice(0, Math.max(0, 2 - dead.length)).map(node => ({ do: "kill", node })), { do: "write", key: "k2" }];
     },
     begins: (run, a) => a.do === "write" && having(run, "kill", a.at).length >= 2,
     ends: (_, began) => began + 1.5e6,

@@ -293,7 +293,7 @@ function guided() {
   if (until !== undefined) return { index, text, button: "Skip the wait", press: () => stop(until) };
   if (actions) {
     const press = async () => {
-      if (await act(...actions(run, now).map(a => a.node ? a : requestAction(a.do)))) play(!reduced);
+      if (await act(...actions(run, now).map(a => a.node ? a : { ...requestAction(a.do), ...a }))) play(!reduced);
     };
     return { index, text, button, press };
   }
