@@ -203,6 +203,7 @@ use_schedule() {
 }
 
 # The README names these releases of Go, and testsuite/schedule has edits for each.
+# shellcheck disable=SC2034 # The search and the nightly run use it.
 readonly GO_RELEASES='1.26 1.27'
 
 # go_versions prints the versions of Go that the go command can download, oldest first.
