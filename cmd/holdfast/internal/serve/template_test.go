@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
 // hang is how long a test waits for what must happen.
@@ -62,13 +63,18 @@ func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
 	}, hang, 10*time.Millisecond, "node 4 joins")
 	s, err := nodestatus.QueryNode(t.Context(), addresses[0])
 	require.NoError(t, err)
-	// Replicas may have moved to node 4 already, but only initial members have generation 0.
-	require.NotEmpty(t, s.Groups)
-	for _, g := range s.Groups {
-		for _, m := range g.Configuration {
-			require.False(t, m.Node == 4 && m.Generation == 0, "node 4 is an initial member of group %d", g.Group)
+	// Only the metadata group is created from --peers. Partitions are created later, on the nodes that
+	// have joined by then, which may include node 4.
+	meta := slices.IndexFunc(s.Groups, func(g *kvpb.GroupStatus) bool { return g.Group == placement.MetaGroup })
+	require.NotEqual(t, -1, meta, "node 1 has a replica of the metadata group")
+	var initial []uint64
+	for _, m := range s.Groups[meta].Configuration {
+		if m.Generation == 0 {
+			initial = append(initial, m.Node)
 		}
 	}
+	require.Contains(t, initial, uint64(1))
+	require.NotContains(t, initial, uint64(4))
 }
 
 // A later node waits only for its cluster: a mistake that waiting cannot fix is rejected
