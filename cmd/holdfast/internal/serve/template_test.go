@@ -20,7 +20,6 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
 // hang is how long a test waits for what must happen.
@@ -65,16 +64,15 @@ func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
 	require.NoError(t, err)
 	// Only the metadata group is created from --peers. Partitions are created later, on the nodes that
 	// have joined by then, which may include node 4.
-	meta := slices.IndexFunc(s.Groups, func(g *kvpb.GroupStatus) bool { return g.Group == placement.MetaGroup })
-	require.NotEqual(t, -1, meta, "node 1 has a replica of the metadata group")
-	var initial []uint64
-	for _, m := range s.Groups[meta].Configuration {
-		if m.Generation == 0 {
-			initial = append(initial, m.Node)
-		}
+	report := nodeReport{status: s}
+	meta := report.metadata()
+	require.NotNil(t, meta, "node 1 has a replica of the metadata group")
+	isInitialMember := func(node uint64) bool {
+		m := memberOf(meta, node)
+		return m != nil && m.Generation == 0
 	}
-	require.Contains(t, initial, uint64(1))
-	require.NotContains(t, initial, uint64(4))
+	require.True(t, isInitialMember(1), "node 1 is an initial member of the metadata group")
+	require.False(t, isInitialMember(4), "node 4 is not an initial member of the metadata group")
 }
 
 // A later node waits only for its cluster: a mistake that waiting cannot fix is rejected
