@@ -181,10 +181,16 @@ go_test() {
 }
 
 # go_test_race is go_test with the race detector, which only sees what threads do in parallel, and
-# so takes no schedule. The programs that the tests build have no cgo, and come from the cache.
+# so takes no schedule. The programs that the tests build have no cgo, and come from the cache of
+# the installed Go.
 go_test_race() (
+	local for_programs
 	unset HOLDFAST_SCHEDULE
-	CGO_ENABLED=1 go_test -race -exec 'env CGO_ENABLED=0' "$@"
+	for_programs="env -u GOROOT CGO_ENABLED=0 GOTOOLCHAIN=$(go env GOTOOLCHAIN) 'PATH=$PATH'"
+	# In Go 1.26, all threads that run timers of a synctest bubble share one context of the detector,
+	# which then crashes now and then. Go 1.27 has a context for each processor.
+	[[ $(release_of "$(go env GOVERSION)") != 1.26 ]] || use_go 1.27.5
+	CGO_ENABLED=1 go_test -race -exec "$for_programs" "$@"
 )
 
 # use_schedule makes the following tests in virtual time repeat exactly, with the given schedule.
