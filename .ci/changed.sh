@@ -65,11 +65,11 @@ importers_of_changes() {
 
 # changed_packages prints the packages with a changed file. Files in a directory without Go code,
 # such as test data, belong to the nearest package above it, unless that is the root. Pages
-# belong to no package, except those whose commands testsuite/tour runs.
+# belong to no package, except those whose commands testsuite/compat/tour runs.
 changed_packages() {
 	local file dir
 	while IFS= read -r file; do
-		case $file in docs/tour/* | docs/start/first-cluster.md) echo ./testsuite/tour ;; esac
+		case $file in docs/tour/* | docs/start/first-cluster.md) echo ./testsuite/compat/tour ;; esac
 		[[ -n $file && $file != *.md ]] || continue
 		dir=./$file
 		dir=${dir%%/testdata/*}
@@ -95,6 +95,6 @@ affected_packages() {
 		sed -nE 's,^(.*/)?([^/]*\.md)$,\2",p' <<<"$CHANGED_FILES" | while read -r page; do
 			git grep -lF "$page" -- '*_test.go' | directories || true
 		done
-		if changed '\.go$'; then echo ./testsuite/mutants; fi # The edits of planted bugs must still apply.
+		if changed '\.go$'; then echo ./testsuite/bugs/planted; fi # The edits of planted bugs must still apply.
 	} | sort -u | among_lines "$(cut -d ' ' -f 1 "$LOGS/deps")"
 }

@@ -17,10 +17,10 @@ lint        0 -                      \.([cm]?js|py|html)$|package(-lock)?\.json$
 generated   0 -                      \.proto$|\.pb\.go$|^internal/tools/
 prove       0 -                      ^spec/(lang|proof|prove|solver)/|\.spec$
 upgrade     0 -                      ^(kv/(feature|kvpb|etcdpb|datadir|wal|storage|machine|keyspace|placement|transfer|peer|node/envelope)|testsuite/live/released)/
-redis       1 testsuite/redisclients ^kv/(redis|resp|lua|service)/
+redis       1 testsuite/compat/redisclients ^kv/(redis|resp|lua|service)/
 attack      1 examples/attack        ^attack/
 install     1 deploy/dist            ^deploy/
-etcd        2 testsuite/etcdclients  ^kv/(etcd|etcdpb|keyspace|service)/
+etcd        2 testsuite/compat/etcdclients  ^kv/(etcd|etcdpb|keyspace|service)/
 benchmarks  2 benchmarks             -
 manifests   3 deploy/schema          ^deploy/
 monitoring  3 deploy/monitoring      ^deploy/
@@ -84,7 +84,7 @@ wanted() {
 	if [[ -n ${SINCE-} && -z ${TURN-} ]]; then
 		case $1 in
 		compile | format | vet | staticcheck | build | tidy) changed '\.go$|(^|/)go\.(mod|sum)$' || return ;;
-		sim) affected ./testsuite/run || return ;;
+		sim) affected ./testsuite/sim || return ;;
 		*) changed . || return ;;
 		esac
 	fi

@@ -87,7 +87,7 @@ simulate_from() {
 	return $status
 }
 
-all_mutants() { find testsuite/mutants/catalogue -name '*.yaml' | sed 's,.*/,,; s,\.yaml$,,' | sort; }
+all_mutants() { find testsuite/bugs/planted/catalogue -name '*.yaml' | sed 's,.*/,,; s,\.yaml$,,' | sort; }
 
 # replay_mutants checks that the chosen planted bugs are found: replay_mutants ALL CHOSEN.
 replay_mutants() {

@@ -197,7 +197,7 @@ go_test_race() (
 # That takes edits of Go's runtime. If they do not fit this version of Go, the tests run freely,
 # except with CI=true.
 use_schedule() {
-	if go run ./testsuite/schedule/check; then
+	if go run ./internal/schedule/check; then
 		export HOLDFAST_SCHEDULE=$1
 	elif in_ci; then
 		echo "with CI=true, the seeded scheduler must work with $(go env GOVERSION)"
@@ -208,7 +208,7 @@ use_schedule() {
 	fi
 }
 
-# The README names these releases of Go, and testsuite/schedule has edits for each.
+# The README names these releases of Go, and internal/schedule has edits for each.
 # shellcheck disable=SC2034 # The search and the nightly run use it.
 readonly GO_RELEASES='1.26 1.27'
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
 // Goal: without faults each backup is made, most are incremental, and the restored cluster

@@ -15,16 +15,16 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/schedule"
 	"github.com/holdfastdb/holdfast/internal/testcache"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
-	"github.com/holdfastdb/holdfast/testsuite/summary"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/summary"
 )
 
 // fullInProcessSeeds is the number of seeds at the full size.
@@ -87,7 +87,7 @@ func inProcessJobs(t *testing.T) (jobs []subprocess.Job) {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join("..", path) // The user is in the root of the module.
 		}
-		p, _, err := run.ReadPlan(path)
+		p, _, err := sim.ReadPlan(path)
 		require.NoError(t, err, "%s is %q, but must be like 7 or 1-500, or the path of a plan", subprocess.Variable, text)
 		return []subprocess.Job{{Plan: p, Seed: p.Seed, Schedule: p.Schedule}}
 	}
@@ -203,7 +203,7 @@ func reportInProcess(t *testing.T, job subprocess.Job, r *subprocess.Outcome) {
 		fmt.Fprintf(t.Output(), "schedule %d, hash %016x\n", job.Schedule, r.Hash)
 		commands = []string{"repeat: " + job.Command(), "shrink: " + shrink + job.Dir}
 	}
-	if !run.Sound(&r.Verdict) {
+	if !sim.Sound(&r.Verdict) {
 		failRun(t, fmt.Sprint("The in-process run of seed ", job.Seed), &r.Verdict, job.Dir, commands...)
 		t.FailNow()
 	}

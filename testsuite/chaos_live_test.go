@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/summary"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/summary"
 )
 
 // Goal: a plan can be carried out on real servers, over gRPC, with signals and connections, and
@@ -68,7 +68,7 @@ func playLive(t *testing.T, binary string, p *plan.Plan, scale float64) *attack.
 	for _, difference := range slices.Concat(res.Skipped, res.Differently) {
 		fmt.Fprintln(t.Output(), summary.Wrap("  not as planned ", difference))
 	}
-	if !run.Sound(&res.Verdict) {
+	if !sim.Sound(&res.Verdict) {
 		fmt.Fprint(t.Output(), log.String())
 		dir := failureDir("live", &res.Verdict)
 		require.NoError(t, res.Write(dir))

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/summary"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/summary"
 )
 
 // seeds returns the number of seeds for the size of the tests, unless HOLDFAST_SEEDS overrides it.
@@ -47,14 +47,14 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 	fmt.Fprintln(t.Output(), summary.Header())
 	// The workers finish in any order, so a row waits for those of the lower seeds.
 	rows, next := map[uint64]string{}, uint64(1)
-	finished := func(r *run.Result) {
+	finished := func(r *sim.Result) {
 		rows[r.Plan.Seed] = recordRun(r.Plan, &r.Verdict)
 		for ; rows[next] != ""; next++ {
 			fmt.Fprintln(t.Output(), rows[next])
 			delete(rows, next)
 		}
 		offerExample(r)
-		if !run.Sound(&r.Verdict) {
+		if !sim.Sound(&r.Verdict) {
 			explain(t, r)
 		}
 	}
@@ -66,7 +66,7 @@ func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
 	fmt.Fprintf(t.Output(), "%d runs passed and %d were inconclusive, in %v of virtual time.\nEvery history is linearizable.\n%s\n",
 		report.Outcomes[verdict.Pass], inconclusive, report.Virtual.Round(time.Second), summary.Evidence(&report.Evidence))
 	require.LessOrEqual(t, inconclusive, seeds/20+2, "runs that tested less than they were meant to")
-	for _, counter := range []string{verdict.CounterAcknowledged, run.CounterReadBack, run.CounterDecided, "leaders deposed", "durability audits"} {
+	for _, counter := range []string{verdict.CounterAcknowledged, sim.CounterReadBack, sim.CounterDecided, "leaders deposed", "durability audits"} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
 	return report
@@ -110,7 +110,7 @@ func TestChaosShardedClusters(t *testing.T) {
 }
 
 // explain saves a failed run, and fails the test.
-func explain(t *testing.T, r *run.Result) {
+func explain(t *testing.T, r *sim.Result) {
 	kind, seed := kindOf(r.Plan), r.Plan.Seed
 	dir := failureDir(fmt.Sprintf("%s-seed-%d", kind, seed), &r.Verdict)
 	require.NoError(t, r.Write(dir))
@@ -131,7 +131,7 @@ func TestChaosKeptPlans(t *testing.T) {
 			require.Contains(t, string(reasons), "| `"+filepath.Base(file)+"` | ")
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			run.MustPass(t, string(text))
+			sim.MustPass(t, string(text))
 		})
 	}
 }
@@ -149,7 +149,7 @@ func TestPlanSurvivesItsFile(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, p.Encode(f))
 		require.NoError(t, f.Close())
-		again, _, err := run.ReadPlan(file)
+		again, _, err := sim.ReadPlan(file)
 		require.NoError(t, err)
 		require.Equal(t, p, again)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 const fingerprintVariable = "HOLDFAST_TEST_FINGERPRINT"
@@ -30,7 +30,7 @@ func fingerprints(t *testing.T) string {
 		if seed > plain {
 			p = plan.DrawSharded(seed)
 		}
-		r := run.Execute(p, run.Options{})
+		r := sim.Execute(p, sim.Options{})
 		fmt.Fprintf(&b, "%d %016x %d\n", seed, r.TraceHash, r.Events)
 		require.NoError(t, r.Verdict.Encode(&b))
 		require.NoError(t, history.Write(&b, r.History))
@@ -64,7 +64,7 @@ func TestSameSeedGivesSameBytes(t *testing.T) {
 func TestOtherSeedTakesOtherCourse(t *testing.T) {
 	seen := make(map[uint64]uint64)
 	for seed := uint64(1); seed <= testsize.Pick[uint64](4, 30, 30); seed++ {
-		h := run.Execute(plan.Draw(seed), run.Options{}).TraceHash
+		h := sim.Execute(plan.Draw(seed), sim.Options{}).TraceHash
 		require.NotContains(t, seen, h, "seed %d", seed)
 		seen[h] = seed
 	}
@@ -73,13 +73,13 @@ func TestOtherSeedTakesOtherCourse(t *testing.T) {
 // Goal: a kept run replays exactly (SIMCMD-2). Method: write a run's directory, read it, execute it
 // again.
 func TestKeptRunReplays(t *testing.T) {
-	r := run.Execute(plan.Draw(5), run.Options{})
+	r := sim.Execute(plan.Draw(5), sim.Options{})
 	dir := t.TempDir()
 	require.NoError(t, r.Write(dir))
-	p, hash, err := run.ReadPlan(dir)
+	p, hash, err := sim.ReadPlan(dir)
 	require.NoError(t, err)
 	require.Equal(t, r.Plan, p)
-	require.Equal(t, hash, run.Execute(p, run.Options{}).Summarize().TraceHash)
+	require.Equal(t, hash, sim.Execute(p, sim.Options{}).Summarize().TraceHash)
 	for _, file := range []string{"run.json", "plan.json", "history.jsonl", "verdict.json", "trace.txt", "REPLAY.txt", "events.jsonl", "report.html"} {
 		info, err := os.Stat(dir + "/" + file)
 		require.NoError(t, err)

@@ -8,16 +8,16 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 // leasePlan reads one of the two plans about leases: the leader's clock runs at half the speed of
 // true time, those of the others at one and a half; then the leader is cut off from the others, not
 // from the clients.
 func leasePlan(t *testing.T, name string) *plan.Plan {
-	p, _, err := run.ReadPlan("testdata/lease/" + name)
+	p, _, err := sim.ReadPlan("testdata/lease/" + name)
 	require.NoError(t, err)
 	return p
 }
@@ -28,7 +28,7 @@ func TestDriftAtTheBoundLeavesLeasesSafe(t *testing.T) {
 	p := leasePlan(t, "drift-within-the-bound.json")
 	require.Equal(t, netsim.MaxDrift, p.Settings.MaxClockDrift)
 	for p.Seed = 1; p.Seed <= 10; p.Seed++ {
-		r := run.Execute(p, run.Options{})
+		r := sim.Execute(p, sim.Options{})
 		require.Equal(t, verdict.Pass, r.Verdict.Outcome, "seed %d: %v", p.Seed, r.Verdict.Reasons)
 		require.Positive(t, r.Verdict.Evidence.Count("lease reads served"))
 		require.Positive(t, r.Verdict.Evidence.Count("leaders deposed"))
@@ -43,7 +43,7 @@ func TestDriftBeyondTheBoundShowsAStaleRead(t *testing.T) {
 	require.Less(t, p.Settings.MaxClockDrift, netsim.MaxDrift)
 	for p.Seed = 1; p.Seed <= 10; p.Seed++ {
 		earlier := []string{oracle.ReadIndex, oracle.Leadership, oracle.Specification}
-		r := run.Execute(p, run.Options{Mute: func(name string) bool { return slices.Contains(earlier, name) }})
+		r := sim.Execute(p, sim.Options{Mute: func(name string) bool { return slices.Contains(earlier, name) }})
 		require.Equal(t, verdict.Violated, r.Verdict.Outcome, "seed %d: %v", p.Seed, r.Verdict.Reasons)
 		for _, v := range r.Verdict.Violations {
 			require.Equal(t, "linearizability", v.Oracle)
@@ -57,7 +57,7 @@ func TestDriftBeyondTheBoundShowsAStaleRead(t *testing.T) {
 // Goal: the assumption under which lease reads are proved is checked in each run. Method: the plan
 // whose drift is beyond the bound, with the specification as the only oracle that may end the run.
 func TestDriftBeyondTheBoundBreaksTheAssumptionOfTheProof(t *testing.T) {
-	r := run.Execute(leasePlan(t, "drift-beyond-the-bound.json"), run.Options{Mute: func(name string) bool { return name != oracle.Specification }})
+	r := sim.Execute(leasePlan(t, "drift-beyond-the-bound.json"), sim.Options{Mute: func(name string) bool { return name != oracle.Specification }})
 	require.NotEmpty(t, r.Verdict.Violations)
 	require.Equal(t, "specification/GrantLeaseRead/lease-valid", r.Verdict.Violations[0].Fingerprint)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/locks"
 )
 
 // withLocks is a fault-free plan with clients that want the same lock.
@@ -75,7 +75,7 @@ func TestClientThatNeverGetsALockIsStalled(t *testing.T) {
 	p.Operations, p.HealAt = nil, time.Second
 	p.Settings.AttemptTimeout = 24 * time.Hour
 	p.Faults = []plan.Fault{{For: time.Second, Kind: plan.DeafClient, Param: int64(p.Clients) + 1}}
-	v := run.Execute(p, run.Options{}).Verdict
+	v := sim.Execute(p, sim.Options{}).Verdict
 	require.Equal(t, verdict.Stalled, v.Outcome, "%v", v.Reasons)
 	require.Contains(t, v.Reasons[0], "did not get the lock")
 }

@@ -12,11 +12,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
-	"github.com/holdfastdb/holdfast/testsuite/shrink"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+	"github.com/holdfastdb/holdfast/testsuite/search/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Goal: a run with a schedule repeats exactly (SCHED-1). Method: seeds are executed twice at the
@@ -68,7 +68,7 @@ func TestAFailingInProcessRunRepeatsAndShrinks(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, verdict.Stalled, failed.Verdict.Outcome)
 
-	saved, _, err := run.ReadPlan(job.Dir)
+	saved, _, err := sim.ReadPlan(job.Dir)
 	require.NoError(t, err)
 	probe := runner.Probe(t.Context())
 	require.Equal(t, failed.Hash, probe(saved).TraceHash)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
 // Goal: without faults most attempts to take a snapshot succeed while clients write, and all can be

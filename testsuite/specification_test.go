@@ -9,12 +9,12 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/spec/lang"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
-var withoutSpecification = run.Options{Mute: func(name string) bool { return name == oracle.Specification }}
+var withoutSpecification = sim.Options{Mute: func(name string) bool { return name == oracle.Specification }}
 
 // stepsTaken returns how often each step of the specifications occurred.
 func stepsTaken(e *verdict.Evidence) map[string]int64 {
@@ -41,8 +41,8 @@ func TestTheSpecificationDoesNotChangeARun(t *testing.T) {
 	t.Parallel()
 	for seed := uint64(1); seed <= 4; seed++ {
 		for _, p := range []*plan.Plan{plan.Draw(seed), plan.DrawSharded(seed)} {
-			with := run.Execute(p, run.Options{})
-			without := run.Execute(p, withoutSpecification)
+			with := sim.Execute(p, sim.Options{})
+			without := sim.Execute(p, withoutSpecification)
 			require.Equal(t, without.TraceHash, with.TraceHash, "seed %d", seed)
 			require.Positive(t, stepsTaken(&with.Verdict.Evidence)["AdvanceCommitIndex"])
 			require.Empty(t, stepsTaken(&without.Verdict.Evidence))
@@ -55,12 +55,12 @@ func TestTheSpecificationDoesNotChangeARun(t *testing.T) {
 func BenchmarkSpecification(b *testing.B) {
 	for _, sharded := range []bool{false, true} {
 		b.Run(map[bool]string{false: "plain", true: "sharded"}[sharded], func(b *testing.B) {
-			options := [2]run.Options{withoutSpecification, {}}
+			options := [2]sim.Options{withoutSpecification, {}}
 			var took [2]time.Duration
 			for seed := uint64(1); b.Loop(); seed++ {
 				for _, i := range []uint64{seed % 2, 1 - seed%2} {
 					p, begin := plan.Swarm(seed, sharded), time.Now()
-					run.Execute(p, options[i])
+					sim.Execute(p, options[i])
 					took[i] += time.Since(begin)
 				}
 			}

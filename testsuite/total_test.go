@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/summary"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/summary"
 )
 
 // holdfast is the command that runs the code of this checkout, at its root.
@@ -59,7 +59,7 @@ func recordRun(p *plan.Plan, v *verdict.Verdict) string {
 
 // offerExample keeps the simplest simulated run that is worth opening: an unsharded one if there is
 // any, with the lowest seed.
-func offerExample(r *run.Result) {
+func offerExample(r *sim.Result) {
 	if !summary.WorthOpening(r.Plan, &r.Verdict) {
 		return
 	}
@@ -84,14 +84,14 @@ func kindOf(p *plan.Plan) string {
 
 // failureDir returns the directory for a failed run. v is nil if the run is yet to come.
 func failureDir(name string, v *verdict.Verdict) string {
-	return run.VacantDir(filepath.Join(os.TempDir(), "holdfast-runs", name), v)
+	return sim.VacantDir(filepath.Join(os.TempDir(), "holdfast-runs", name), v)
 }
 
 // failRun fails a test because of a run that is saved in dir. Each command begins with its purpose.
 // The end of the output repeats the report and the commands.
 func failRun(t *testing.T, name string, v *verdict.Verdict, dir string, commands ...string) {
 	t.Helper()
-	lines := append([]string{name + " has failed.", "report: " + filepath.Join(dir, run.ReportFile)}, commands...)
+	lines := append([]string{name + " has failed.", "report: " + filepath.Join(dir, sim.ReportFile)}, commands...)
 	advice := strings.Join(lines, "\n  ")
 	t.Errorf("%s\n%s", strings.Join(v.Reasons, "\n"), advice)
 	total.Lock()

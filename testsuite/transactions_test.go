@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/transactions"
 )
 
 // Goal: interactive transactions stay serializable when they conflict, because they validate their

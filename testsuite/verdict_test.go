@@ -9,9 +9,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/bench"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/bench"
 )
 
 // basePlan returns a plan without faults and with an operation every 50 ms for a second.
@@ -46,10 +46,10 @@ func steadyPuts(every time.Duration) *plan.Plan {
 }
 
 // mustPass executes a plan, which must be valid and must pass.
-func mustPass(t *testing.T, p *plan.Plan) *run.Result {
+func mustPass(t *testing.T, p *plan.Plan) *sim.Result {
 	t.Helper()
 	require.NoError(t, p.Validate())
-	r := run.Execute(p, run.Options{})
+	r := sim.Execute(p, sim.Options{})
 	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
 	return r
 }
@@ -64,7 +64,7 @@ func TestRunWithoutOperationsIsVacuous(t *testing.T) {
 	p := basePlan()
 	p.Operations = nil
 	require.NoError(t, p.Validate())
-	require.Equal(t, verdict.Vacuous, run.Execute(p, run.Options{}).Verdict.Outcome)
+	require.Equal(t, verdict.Vacuous, sim.Execute(p, sim.Options{}).Verdict.Outcome)
 }
 
 // Goal: operations that do not succeed after healing are a liveness violation. Method: the request
@@ -74,6 +74,6 @@ func TestClientThatWaitsForeverIsStalled(t *testing.T) {
 	p.Settings.AttemptTimeout = 24 * time.Hour
 	p.Settings.OperationTimeout = 500 * time.Millisecond
 	p.Network.Loss = 0.9
-	r := run.Execute(p, run.Options{})
+	r := sim.Execute(p, sim.Options{})
 	require.Equal(t, verdict.Stalled, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
 }

@@ -46,8 +46,9 @@ var roles = []role{
 	{"attack/...", "*", "store", false, "the faults for real processes work with any server"},
 	{"examples/attack/cmd/attack-embedded", "* pebble", "", false, "Pebble is one of the libraries that this wrapper puts under attack"},
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
-	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/dialog/... testsuite/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
+	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/compat/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
 	{"testsuite/... internal/fields internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
+	{"internal/schedule", "* protobuf", "", false, "a schedule turns off the random spaces in protobuf's text"},
 	{"...", "*", "", false, "gRPC, protobuf and Pebble can change without the rest: use kv/client, env.Engine or env.FS, or convert at the edge"},
 }
 
@@ -60,8 +61,8 @@ var sets = map[string]string{
 	"store":     "decisions shells kv/kvpb/... kv/wal/... kv/datadir/... kv/backup/... kv/redis/... raft/... hashing/... testsuite/... netsim/...",
 	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
-	"harness": "netsim/... checker/... testsuite/... internal/property testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
-		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
+	"harness": "netsim/... checker/... testsuite/... internal/property internal/schedule internal/overlay testing/... " +
+		"github.com/stretchr/testify/... pgregory.net/rapid/... go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
 	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/... kv/etcdpb",
@@ -168,12 +169,12 @@ func TestImportRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"kv/node/a.go kv/osio", "kv/placement/a.go github.com/prometheus/client_golang/prometheus",
 		"kv/client/core/a.go kv/client", "kv/wal/a.go kv/osio",
 		"raft/a.go spec", "kv/txn/a.go spec/interp", "kv/server/a.go spec/lang", "spec/lang/a.go os", "spec/proof/a.go spec/solver",
-		"spec/a.go sync", "spec/raftcheck/a.go testsuite/oracle",
+		"spec/a.go sync", "spec/raftcheck/a.go testsuite/sim/oracle",
 		"netsim/a.go raft", "netsim/a_test.go kv/replica", "netsim/disk/a.go testsuite", "netsim/a.go github.com/spf13/cobra",
 		"kv/osio/a.go netsim", "kv/storage/a.go testing", "kv/wal/a.go checker/history", "kv/grpcio/a.go testsuite",
 		"kv/storage/a.go pgregory.net/rapid", "kv/client/a.go kv/storage",
 		"checker/a.go google.golang.org/grpc/codes", "kv/osio/a.go google.golang.org/grpc", "kv/kvpb/a.go google.golang.org/grpc",
-		"testsuite/cluster/a_test.go google.golang.org/grpc", "kv/node/a_test.go google.golang.org/grpc",
+		"testsuite/sim/cluster/a_test.go google.golang.org/grpc", "kv/node/a_test.go google.golang.org/grpc",
 		"checker/a.go google.golang.org/protobuf/proto", "kv/wal/a.go kv/kvpb", "raft/a_test.go google.golang.org/protobuf/proto",
 		"kv/osio/a.go github.com/cockroachdb/pebble/v2", "cmd/a.go github.com/cockroachdb/pebble/v2/sstable",
 		"kv/wal/a_test.go github.com/cockroachdb/pebble/v2", "kv/wal/a.go github.com/cockroachdb/pebble/v2/vfs",

@@ -28,7 +28,7 @@ var (
 	alternatives = regexp.MustCompile(`\{([^{}]*)\}`)
 	// afterPath matches what may follow a package path: a wildcard, or the name of a declaration.
 	afterPath = regexp.MustCompile(`/\.\.\.$|/$|(\.[A-Z]\w*)+$`)
-	// placeholder matches a path element that the reader replaces, as in testsuite/workload/NAME.
+	// placeholder matches a path element that the reader replaces, as in testsuite/sim/workload/NAME.
 	placeholder = regexp.MustCompile(`/[A-Z]+(/.*|\.go|\.yaml)?$`)
 	goBlock     = regexp.MustCompile("(?s)```go\n(.*?)```")
 	// pagePath matches the path of a page from the root, such as docs/reference/cli.md.

@@ -8,7 +8,7 @@
 //
 //   - production: kv/osio (clock, loop, lanes, files), kv/grpcio (transport),
 //     kv/storage (engine);
-//   - simulation: testsuite/cluster on netsim (virtual time, simulated network and
+//   - simulation: testsuite/sim/cluster on netsim (virtual time, simulated network and
 //     disks), kv/storage/memory (engine).
 //
 // # Invariants

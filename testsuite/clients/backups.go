@@ -16,8 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/versions"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
 // Backup is the content of a backup, as it was read back from its files.

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
-	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/bulk"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // bulkDriver writes and reads large values. The ledger compares each value that is read with a hash

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/canaries"
 )
 
 // canaryDriver writes the canaries as operations on registers, and reads them back after healing.

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Names of counters in the evidence.
@@ -52,7 +52,7 @@ func (r *Run) Check() *Result {
 	res.Linear, judged = checkRegisters(header, res.History.Operations, r.viaRedis)
 	res.Case = res.Linear.Case()
 	c := &res.Case
-	run.AskPorcupine(c, judged, res.Linear.Findings)
+	sim.AskPorcupine(c, judged, res.Linear.Findings)
 	if all := res.History.Transactions; len(all) > 0 {
 		res.Transactions = txn.Check(&history.History{Header: header, Transactions: all}, txn.Options{})
 		checked := res.Transactions.Case()

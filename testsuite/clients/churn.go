@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // churnDriver adds traffic that matters only to the shells, and that plans therefore lack:

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
 )
 
 // REAL-1.

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/counters"
 )
 
 // counterDriver executes increments.

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/limit"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

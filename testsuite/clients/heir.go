@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
 )
 
 // heir examines what a restored cluster has inherited besides keys and values: TTLs, versions,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/locks"
 )
 
 // holding is one acquisition of a lock, with the Go client or through Store.

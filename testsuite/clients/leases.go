@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/leases"
 )
 
 // leaseDriver writes keys that expire, renews some of them, and reads them until they are gone.

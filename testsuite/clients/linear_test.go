@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/testsuite/crosscheck"
+	"github.com/holdfastdb/holdfast/testsuite/sim/crosscheck"
 )
 
 // A put has the version 126. A node then combines an erase and a put of a Redis client, and another

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/locks"
 )
 
 // lockDriver runs clients that acquire distributed locks until healing, and once more afterwards.

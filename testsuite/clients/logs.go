@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft"
-	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/sim/model"
 )
 
 // Logs collects the committed entries of all partitions for the sequential model. It observes state

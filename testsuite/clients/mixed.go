@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/model"
-	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/model"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/mixed"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // mixedDriver executes all kinds of operations on the same keys. The ledger checks their results.

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/sim/model"
 )
 
 // CounterNoLogs counts the runs that the sequential model could not check, because the beginning of

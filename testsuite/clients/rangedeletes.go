@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // OracleRangeDeletes requires that a range delete removes exactly the keys of its range and returns

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/model"
-	"github.com/holdfastdb/holdfast/testsuite/workload/ranges"
+	"github.com/holdfastdb/holdfast/testsuite/sim/model"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/ranges"
 )
 
 // rangeDriver executes lists and range transactions, and records each attempt in the history.

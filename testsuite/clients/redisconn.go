@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 )
 
 // command is a Redis command with its arguments.

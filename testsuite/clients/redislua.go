@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 )
 
 // luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the command

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload"
 )
 
 // registerDriver executes the operations on registers, and records them in the history.

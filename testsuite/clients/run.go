@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads with package plan
+	_ "github.com/holdfastdb/holdfast/testsuite/sim/workload/all" // registers the workloads with package plan
 )
 
 // Config describes a run. Clients and nodes are numbered from 1. Client numbers reach

@@ -24,9 +24,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
-	"github.com/holdfastdb/holdfast/testsuite/workload/load"
-	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/load"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/registers"
 )
 
 // Goal: real servers pass all checks, and every front end and every workload contributes evidence.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
 // snapshotDriver takes cluster snapshots and reads them. The ledger checks that each one shows one

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/leases"
 )
 
 // ttlSlack bounds the error of a remaining TTL that a node reports. The time of leases advances in

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/locks"
 )
 
 // claim consists of the calls of Store.Lock with which a lease asks for one acquisition. They may

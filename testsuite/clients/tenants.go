@@ -19,9 +19,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
-	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
-	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
 // tenantDriver runs tenants: clients that take one lease of the Store service after the other, and

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/transactions"
 )
 
 // txnDriver executes transactions, and records each attempt in the history.

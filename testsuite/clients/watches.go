@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // watchDriver runs watches until the end of the run.

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
 )
 
 // ClusterName is the name of a run's first cluster.

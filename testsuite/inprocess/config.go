@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/schedule"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/node"
@@ -12,8 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/limits"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/plan/limits"
 )
 
 // config returns the configuration with which an operator would start the process. A setting that

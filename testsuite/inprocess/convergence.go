@@ -11,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 // convergence compares the statuses that nodes report. At the end it requires that every running

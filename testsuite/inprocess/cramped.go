@@ -21,8 +21,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 )
 
 // checkCramped restarts the only node of a cluster with limits that no workload could live with,

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/clidialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/clidialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )

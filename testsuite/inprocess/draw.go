@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads that plans draw
-	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	_ "github.com/holdfastdb/holdfast/testsuite/sim/workload/all" // registers the workloads that plans draw
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
 )
 
 // Draw returns a seed's plan. It is a plan of the simulation, for a sharded cluster in three of

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
-	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
 )
 
 // This file checks, through etcd's API, what a restored or recovered cluster has inherited.

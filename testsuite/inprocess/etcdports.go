@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/server"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/etcddialog"
 )
 
 // The keyspaces of a run. One name extends another, and those two keyspaces have the same keys, so

@@ -21,11 +21,11 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
-	"github.com/holdfastdb/holdfast/testsuite/limits"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/plan/limits"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Options configure a run.
@@ -65,11 +65,11 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 		})
 		r.Result = *chaos
 	}
-	if o.Part != subprocess.OnlyChaos && run.Sound(&r.Verdict) {
+	if o.Part != subprocess.OnlyChaos && sim.Sound(&r.Verdict) {
 		variant := calmVariant(p.Seed)
 		o.Variant = &variant
 		dialogs := r.add(executeOne(t, calmPlan(p.Seed, &variant), o, nil, (*execution).converse))
-		r.Verdict = run.WithRestored(&r.Verdict, &dialogs.Verdict)
+		r.Verdict = sim.WithRestored(&r.Verdict, &dialogs.Verdict)
 		r.Took += dialogs.Took
 		r.Log += dialogs.Log
 	}

@@ -22,9 +22,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
-	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/canaries"
 )
 
 func TestMain(m *testing.M) {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/internal/schedule"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // PlanOf returns the plan of a job, with the job's schedule.
@@ -36,7 +36,7 @@ func ExecuteJob(t *testing.T, job subprocess.Job) (*subprocess.Outcome, error) {
 	if job.Schedule != 0 {
 		outcome.Hash = r.hash()
 	}
-	if job.Dir == "" || run.Sound(&r.Verdict) {
+	if job.Dir == "" || sim.Sound(&r.Verdict) {
 		return outcome, nil
 	}
 	shows := "Repeats this run exactly."

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
-	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/model"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/sim/model"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 // logCheck watches the records that logs report as durable. Entries with the same index and term

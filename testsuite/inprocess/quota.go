@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 )
 
 // quota fills a keyspace of the healed cluster up to a quota, and requires that it makes room by

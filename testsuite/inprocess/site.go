@@ -20,10 +20,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/server"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/clidialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/etcddialog"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/clidialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/etcddialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
-	"github.com/holdfastdb/holdfast/testsuite/dialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )

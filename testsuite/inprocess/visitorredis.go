@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
-	"github.com/holdfastdb/holdfast/testsuite/dialog/keydialog"
+	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )

@@ -3,7 +3,7 @@
 //
 // A Cluster owns the processes. An Actor records the operations of a client, which a plan lists or
 // a Load draws. A Watch polls the status of all nodes and checks it with the oracles of
-// testsuite/oracle. Holdfast makes a Cluster a target for the plans of testsuite/live/attack.
+// testsuite/sim/oracle. Holdfast makes a Cluster a target for the plans of testsuite/live/attack.
 //
 // Contract, by number:
 //

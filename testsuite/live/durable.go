@@ -5,7 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 // durableEntries checks that a power loss takes no entry that a replica had reported as durable

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 var _ target.Restful = (*Holdfast)(nil)

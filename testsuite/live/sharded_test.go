@@ -88,7 +88,7 @@ func requireAllWell(t *testing.T, h *history.History) {
 }
 
 // Goal: many empty partitions reach new nodes. The time is only logged, for the manual;
-// TestMovesDoNotWaitForReports in package run checks it in virtual time.
+// TestMovesDoNotWaitForReports in package sim checks it in virtual time.
 func TestEmptyPartitionsReachNewNodes(t *testing.T) {
 	t.Parallel()
 	testsize.Require(t, testsize.Full)

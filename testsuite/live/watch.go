@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 )
 
 // watchPause is the time between two polls; each tableRounds-th also asks for tables.

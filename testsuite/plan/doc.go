@@ -3,7 +3,7 @@
 // Swarm) or read from a file (Decode). The same plan always produces the same execution.
 //
 // This package does not know the individual workloads. They implement Workload and keep their items
-// in a Section, and package workload/all registers them. Only Plan.Operations is a plain field,
+// in a Section, and package sim/workload/all registers them. Only Plan.Operations is a plain field,
 // because faults and other workloads are drawn around the operations.
 //
 // A Fault says when it begins, how long it lasts and which nodes it hits. Its FaultKind is a single

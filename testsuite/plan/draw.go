@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/limits"
+	"github.com/holdfastdb/holdfast/testsuite/plan/limits"
 )
 
 // part is a part of a plan with its own random stream (PLAN-1).

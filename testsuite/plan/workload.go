@@ -96,7 +96,7 @@ func Register(list []Workload) {
 // Workloads yields the registered workloads that implement T, in the order of their registration.
 func Workloads[T any](yield func(T) bool) {
 	if registered == nil {
-		panic("plan: no workloads are registered: import testsuite/workload/all")
+		panic("plan: no workloads are registered: import testsuite/sim/workload/all")
 	}
 	for _, w := range registered {
 		if t, ok := w.(T); ok && !yield(t) {

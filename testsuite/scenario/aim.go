@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
-	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
 )
 
 // aim waits for the trigger of a fault, and returns its target, or 0.

@@ -1,5 +1,5 @@
 // Package scenario executes plans on real servers, for in-process and live runs alike. The
-// simulation has an event-driven scheduler of its own (package run), and both take the meaning of a
+// simulation has an event-driven scheduler of its own (package sim), and both take the meaning of a
 // plan from package plan.
 //
 // An Engine says how faults are injected into its cluster. The Executor decides when, and on which

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Differences lists how a run deviates from its plan. Each entry begins with the part of the plan
@@ -35,7 +35,7 @@ type Record struct {
 	found       verdict.Case
 	differences Differences
 	// effective has the periods of the faults that took effect.
-	effective []run.Period
+	effective []sim.Period
 }
 
 // Violate records a violation, unless its fingerprint is known.
@@ -91,7 +91,7 @@ func (r *Record) counted(name string) int64 {
 func (r *Record) tookEffect(began time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.effective = append(r.effective, run.Period{Begin: began.UnixNano(), End: time.Now().UnixNano()})
+	r.effective = append(r.effective, sim.Period{Begin: began.UnixNano(), End: time.Now().UnixNano()})
 }
 
 // RequireReadBack makes the run inconclusive unless its history shows that the loss of a write
@@ -99,7 +99,7 @@ func (r *Record) tookEffect(began time.Time) {
 func (r *Record) RequireReadBack(h *history.History) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	run.RequireReadBack(&r.found, h.Operations, r.effective)
+	sim.RequireReadBack(&r.found, h.Operations, r.effective)
 }
 
 // Skipped lists a part of the plan that the run does not execute.
@@ -120,5 +120,5 @@ func (r *Record) note(d Differences) {
 func (r *Record) Judge() (verdict.Verdict, Differences) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return run.Judge(r.found), r.differences.union(Differences{})
+	return sim.Judge(r.found), r.differences.union(Differences{})
 }

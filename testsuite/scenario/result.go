@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Result is a finished run.
@@ -52,17 +52,17 @@ type Observations struct {
 // the backup unless that is nil.
 func WithRestore(p *plan.Plan, execute func(*plan.Plan, *clients.Backup) (*Result, error)) (*Result, error) {
 	res, err := execute(p, nil)
-	if err != nil || p.Restored == nil || res.Backup == nil || !run.Sound(&res.Verdict) {
+	if err != nil || p.Restored == nil || res.Backup == nil || !sim.Sound(&res.Verdict) {
 		return res, err
 	}
 	second, err := execute(p.Restored, res.Backup)
 	if err != nil {
 		return res, err
 	}
-	res.Verdict = run.WithRestored(&res.Verdict, &second.Verdict)
+	res.Verdict = sim.WithRestored(&res.Verdict, &second.Verdict)
 	res.Differences = res.union(second.Differences)
 	res.Took += second.Took
-	if !run.Sound(&second.Verdict) {
+	if !sim.Sound(&second.Verdict) {
 		res.Restored, res.Observations = p.Restored, second.Observations
 	}
 	return res, nil
@@ -86,11 +86,11 @@ func (r *Result) Save(dir string, page Page) error {
 	for _, c := range page.Replay {
 		fmt.Fprintf(&replay, "%s\n\n    %s\n\n", c.Shows, c.Command)
 	}
-	files := append(run.CommonFiles(r.Plan, d.History, &r.Verdict, r.Course), textFile("REPLAY.txt", replay.String()))
+	files := append(sim.CommonFiles(r.Plan, d.History, &r.Verdict, r.Course), textFile("REPLAY.txt", replay.String()))
 	if r.Log != "" {
 		files = append(files, textFile("nodes.log", r.Log))
 	}
-	if err := run.WriteFiles(dir, files...); err != nil {
+	if err := sim.WriteFiles(dir, files...); err != nil {
 		return err
 	}
 	if len(d.Findings) > 0 {
@@ -102,11 +102,11 @@ func (r *Result) Save(dir string, page Page) error {
 			d.Pictures = append(d.Pictures, filepath.Base(path))
 		}
 	}
-	return run.WriteFiles(dir, run.File{Name: run.ReportFile, Write: func(w io.Writer) error { return report.Write(w, d) }})
+	return sim.WriteFiles(dir, sim.File{Name: sim.ReportFile, Write: func(w io.Writer) error { return report.Write(w, d) }})
 }
 
-func textFile(name, text string) run.File {
-	return run.File{Name: name, Write: func(w io.Writer) error {
+func textFile(name, text string) sim.File {
+	return sim.File{Name: name, Write: func(w io.Writer) error {
 		_, err := io.WriteString(w, text)
 		return err
 	}}
@@ -116,12 +116,12 @@ func (r *Result) reportData(page Page) *report.Data {
 	p := cmp.Or(r.Restored, r.Plan)
 	d := &report.Data{
 		Title: fmt.Sprintf("%s, seed %d", page.Title, r.Plan.Seed), Verdict: r.Verdict, History: cmp.Or(r.History, &history.History{}),
-		Events: r.Course, Nodes: p.Machines(), Groups: run.ReportGroups(p), Settings: run.ReportSettings(p), Replay: page.Replay,
+		Events: r.Course, Nodes: p.Machines(), Groups: sim.ReportGroups(p), Settings: sim.ReportSettings(p), Replay: page.Replay,
 	}
 	if r.Restored != nil {
 		d.Title += ", restored from a backup"
 	}
-	d.Facts = append(run.ReportFacts(p), report.Fact{Name: "operations", Value: fmt.Sprint(len(d.History.Operations))})
+	d.Facts = append(sim.ReportFacts(p), report.Fact{Name: "operations", Value: fmt.Sprint(len(d.History.Operations))})
 	d.Facts = append(d.Facts, page.Facts...)
 	if r.Linear != nil {
 		d.Findings = r.Linear.Findings

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 func TestOnlyASoundRunIsRestored(t *testing.T) {
@@ -57,7 +57,7 @@ func TestTheReportListsTheDifferencesFromThePlan(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, res.Save(dir, Page{Title: "a test"}))
 	require.FileExists(t, filepath.Join(dir, "nodes.log"))
-	page, err := os.ReadFile(filepath.Join(dir, run.ReportFile))
+	page, err := os.ReadFile(filepath.Join(dir, sim.ReportFile))
 	require.NoError(t, err)
 	for _, text := range []string{"a test, seed 0", "played differently: as a cut between nodes", "not played: impossible"} {
 		require.Contains(t, string(page), text)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client/core"
-	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/watches"
 )
 
 // Watch records the events of one watch, across its restarts, and checks LEDG-5. It is safe for

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
+	"github.com/holdfastdb/holdfast/internal/schedule"
 )
 
 // lookEvery is the real time between two looks at a bubble that has not ended.

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/schedule"
 	"github.com/holdfastdb/holdfast/internal/testsize"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 // Delegate reports whether the caller must leave its bubble to another process. That is so if

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/transactions"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -85,7 +85,7 @@ func TestARunListsWhatIsNotPlayed(t *testing.T) {
 
 	dir := t.TempDir()
 	require.NoError(t, res.Write(dir))
-	text, err := os.ReadFile(filepath.Join(dir, run.LiveFile))
+	text, err := os.ReadFile(filepath.Join(dir, sim.LiveFile))
 	require.NoError(t, err)
 	var saved struct{ Differently, Skipped []string }
 	require.NoError(t, json.Unmarshal(text, &saved))
@@ -228,7 +228,7 @@ func TestAStoreThatForgetsIsCaught(t *testing.T) {
 	v := playFake(t, s, &plan.Plan{Nodes: 3, HealAt: time.Second}).Verdict
 	require.Len(t, v.Violations, 1)
 	require.Equal(t, "linearizability/no-order-for-get", v.Violations[0].Fingerprint)
-	require.EqualValues(t, 2, v.Evidence.Count(run.CounterDecided), "the key of the plan, and the one that clients read first")
+	require.EqualValues(t, 2, v.Evidence.Count(sim.CounterDecided), "the key of the plan, and the one that clients read first")
 }
 
 // Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.
@@ -352,11 +352,11 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 	defer f.Close()
 	_, err = plan.Decode(f)
 	require.NoError(t, err)
-	again, hash, err := run.ReadPlan(kept)
+	again, hash, err := sim.ReadPlan(kept)
 	require.NoError(t, err)
 	require.Empty(t, hash, "a live run has no course that can be had again")
 	require.Equal(t, p.Faults, again.Faults)
-	page, err := os.ReadFile(filepath.Join(kept, run.ReportFile))
+	page, err := os.ReadFile(filepath.Join(kept, sim.ReportFile))
 	require.NoError(t, err)
 	require.Contains(t, string(page), "live run of holdfast, seed 2")
 	requireCourse(t, res)

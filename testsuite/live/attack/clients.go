@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // clients perform the plan's operations on registers, each at its time, with any store.
@@ -61,7 +61,7 @@ func (c *clients) check(res *scenario.Observations) verdict.Case {
 	res.History = c.recorder.History(c.run.header())
 	res.Linear = linear.Check(res.History, linear.Options{})
 	found := res.Linear.Case()
-	run.AskPorcupine(&found, res.History.Operations, res.Linear.Findings)
+	sim.AskPorcupine(&found, res.History.Operations, res.Linear.Findings)
 	found.Evidence.Add(counterUnder, c.under.Load())
 	found.Evidence.Add(counterSeveral, c.many.Load())
 	found.Evidence.Add(counterScans, c.scans.Load())

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
-	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/registers"
 )
 
 // describeStore lists what real processes do not do as the plan says, apart from the kinds of

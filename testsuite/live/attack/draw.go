@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
-	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
-	"github.com/holdfastdb/holdfast/testsuite/workload/canaries"
-	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/canaries"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/registers"
 )
 
 // The kinds that Draw uses.

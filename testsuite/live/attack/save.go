@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/report"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
-// Summary is live.json (run.LiveFile): what was played and how it ended.
+// Summary is live.json (sim.LiveFile): what was played and how it ended.
 type Summary struct {
 	Format  string        `json:"format"`
 	Version int           `json:"version"`
@@ -35,8 +35,8 @@ func (r *Result) Write(dir string) error {
 	if err != nil {
 		return fmt.Errorf("attack: %w", err)
 	}
-	return run.WriteFiles(dir, run.File{Name: run.LiveFile, Write: run.JSON(Summary{
-		Format: run.LiveFormat, Version: 1, Store: r.Store, Seed: r.Plan.Seed, Outcome: string(r.Verdict.Outcome),
+	return sim.WriteFiles(dir, sim.File{Name: sim.LiveFile, Write: sim.JSON(Summary{
+		Format: sim.LiveFormat, Version: 1, Store: r.Store, Seed: r.Plan.Seed, Outcome: string(r.Verdict.Outcome),
 		Scale: r.Scale, Took: r.Took, Differences: r.Differences,
 	})})
 }

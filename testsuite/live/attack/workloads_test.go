@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
-	"github.com/holdfastdb/holdfast/testsuite/workload/load"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/load"
 )
 
 var (

@@ -26,6 +26,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/schedule"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -33,7 +34,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/server"
-	"github.com/holdfastdb/holdfast/testsuite/schedule"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Command is `live` with its sub-commands.
@@ -85,7 +85,7 @@ func (o *runOptions) run(ctx context.Context, streams *style.Streams) error {
 		if err != nil {
 			return err
 		}
-		res, err := o.play(ctx, streams, p, run.VacantDir(filepath.Join(o.dir, name), nil))
+		res, err := o.play(ctx, streams, p, sim.VacantDir(filepath.Join(o.dir, name), nil))
 		if err != nil {
 			return err
 		}

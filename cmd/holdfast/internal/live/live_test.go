@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // LIVECMD-1: several runs end with the worst outcome. Inconclusive ones count only if they are the
@@ -90,7 +90,7 @@ func TestRunIsKeptAndItsPlanSimulates(t *testing.T) {
 	ended, err := live.Exec(t.Context(), "", binary, "live", "run", "--plan", f.Name(), "--dir", filepath.Join(dir, "runs"))
 	require.NoError(t, err)
 	// A busy machine may acknowledge no write before the kill.
-	if !strings.Contains(ended.Stdout+ended.Stderr, run.CounterReadBack+" is 0") {
+	if !strings.Contains(ended.Stdout+ended.Stderr, sim.CounterReadBack+" is 0") {
 		require.Equal(t, exit.OK, ended.Code, ended)
 		require.Contains(t, ended.Stdout, "pass: 1 pass")
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/mutants"
+	"github.com/holdfastdb/holdfast/testsuite/bugs/planted"
 )
 
 // Bug is the bug that is enabled in the program.
@@ -27,8 +27,8 @@ type Bug struct {
 const listBugs = "`holdfast sim mutants --list` lists the bugs"
 
 // find returns a planted bug that a search over seeds can find.
-func find(id string) (*mutants.Mutant, error) {
-	all, err := mutants.All()
+func find(id string) (*planted.Mutant, error) {
+	all, err := planted.All()
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(o.root, "testsuite", "mutants")); err != nil {
+	if _, err := os.Stat(filepath.Join(o.root, "testsuite", "bugs", "planted")); err != nil {
 		return exit.Usagef("run this in a clone of the repository, or set --root", "--bug requires the source tree: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "holdfast-play-")
@@ -72,12 +72,12 @@ func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 }
 
 // build builds this program with all planted bugs, which must include m.
-func build(ctx context.Context, root string, m *mutants.Mutant, program string) error {
-	all, err := mutants.All()
+func build(ctx context.Context, root string, m *planted.Mutant, program string) error {
+	all, err := planted.All()
 	if err != nil {
 		return err
 	}
-	b, err := mutants.NewBuilder(root, all)
+	b, err := planted.NewBuilder(root, all)
 	if err != nil {
 		return err
 	}
@@ -90,9 +90,9 @@ func build(ctx context.Context, root string, m *mutants.Mutant, program string) 
 
 // run runs the program with the bug. That program exits when its input is closed, which also
 // happens if this program is killed.
-func (o *options) run(ctx context.Context, streams *style.Streams, program string, m *mutants.Mutant) error {
+func (o *options) run(ctx context.Context, streams *style.Streams, program string, m *planted.Mutant) error {
 	cmd := exec.Command(program, "play", "--listen", o.listen, "--planted", m.ID)
-	cmd.Env, cmd.Stdout, cmd.Stderr = mutants.Environ(m), streams.Out, streams.Err
+	cmd.Env, cmd.Stdout, cmd.Stderr = planted.Environ(m), streams.Out, streams.Err
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package play serves a page with a simulated cluster (testsuite/play), to this machine only.
+// Package play serves a page with a simulated cluster (testsuite/sim/play), to this machine only.
 //
 // Invariants:
 //

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/play"
+	"github.com/holdfastdb/holdfast/testsuite/sim/play"
 )
 
 // request sends a request as the page does, after change has changed it.

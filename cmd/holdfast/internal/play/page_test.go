@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
 	"github.com/holdfastdb/holdfast/internal/testsize"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Goal: a person can drive the page by keyboard and buttons, and pass on what was done. Method: a
@@ -101,7 +101,7 @@ func TestFilesCanBeSavedAndOpened(t *testing.T) {
 		b.Eval("when = document.getElementById('when'); when.value = 1.5e6; when.dispatchEvent(new Event('input'))")
 		require.Contains(t, b.Text("events"), "node 2 is killed", name)
 	}
-	p, _, err := run.ReadPlan(filepath.Join(dir, "plan.json"))
+	p, _, err := sim.ReadPlan(filepath.Join(dir, "plan.json"))
 	require.NoError(t, err)
 	require.Len(t, p.Faults, 1)
 }

@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
-	"github.com/holdfastdb/holdfast/testsuite/play"
-	"github.com/holdfastdb/holdfast/testsuite/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/search/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/sim/play"
 )
 
 // scripted is a request about a script up to Length, in microseconds.

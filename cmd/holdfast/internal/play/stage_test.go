@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/play"
+	"github.com/holdfastdb/holdfast/testsuite/sim/play"
 )
 
 // visit loads the page anew with a fragment, and waits until it shows the run.

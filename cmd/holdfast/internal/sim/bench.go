@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/bench"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim/bench"
 )
 
 func benchCommand(streams *style.Streams) *cobra.Command {

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/testsuite/bench"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim/bench"
 )
 
 // calm is a plan of one second without faults, which passes.
@@ -38,11 +38,11 @@ func planFile(t *testing.T, p *plan.Plan) string {
 // A plan can run under several seeds, and the failed run is kept.
 func TestReplayUnderSeveralSeeds(t *testing.T) {
 	file := planFile(t, calm())
-	code, out, talk := sim("replay", file, "--seeds", "3")
+	code, out, talk := runSim("replay", file, "--seeds", "3")
 	require.Equal(t, 0, code, talk)
 	require.Contains(t, out, "under 3 seeds: 3 pass")
 	dir := filepath.Join(t.TempDir(), "kept")
-	code, _, talk = sim("replay", leases, "--seeds", "3", "--keep", dir)
+	code, _, talk = runSim("replay", leases, "--seeds", "3", "--keep", dir)
 	require.Equal(t, 10, code, talk)
 	require.FileExists(t, filepath.Join(dir, "plan.json"))
 }
@@ -67,11 +67,11 @@ func TestReplayEndsWithTheCodeOfTheVerdict(t *testing.T) {
 		{"liveness", stuck, 12},
 	} {
 		file := planFile(t, c.plan)
-		code, _, talk := sim("replay", file)
+		code, _, talk := runSim("replay", file)
 		require.Equal(t, c.code, code, talk)
 		require.Contains(t, talk, "seed 1: "+c.name)
 	}
-	code, _, talk := sim("replay", leases)
+	code, _, talk := runSim("replay", leases)
 	require.Equal(t, 10, code, talk)
 	require.Contains(t, talk, ": violation after")
 }
@@ -107,12 +107,12 @@ func TestUsageErrorIsNotAVerdict(t *testing.T) {
 		{"hunt", "--shard", "4/4"},
 		{"nothing-like-it"},
 	} {
-		code, out, talk := sim(args...)
+		code, out, talk := runSim(args...)
 		require.Equal(t, 64, code, "%v: %s", args, talk)
 		require.Empty(t, out)
 	}
 	none := filepath.Join(t.TempDir(), "none.json")
-	code, _, talk := sim("replay", none)
+	code, _, talk := runSim("replay", none)
 	require.Equal(t, 1, code, talk)
 	require.Contains(t, talk, "next: ")
 }

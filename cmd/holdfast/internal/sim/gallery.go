@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/webstyle"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 //go:embed gallery.html
@@ -166,7 +166,7 @@ func (h *gallery) file(w http.ResponseWriter, r *http.Request) {
 	f, err := h.root.Open(runPath(name) + "/" + base) // refuses links that lead out of the directory
 	if err != nil {
 		next := "the start page lists all runs"
-		if base == run.ReportFile && errors.Is(err, fs.ErrNotExist) {
+		if base == sim.ReportFile && errors.Is(err, fs.ErrNotExist) {
 			next = "an older build saved this run; `holdfast sim replay RUN --keep DIR` creates a report"
 			if k, ok := readSavedRun(h.root.FS(), name); ok && k.Live {
 				next = "an older build saved this live run, or it was interrupted; `holdfast live run --plan RUN/plan.json` executes its plan again"

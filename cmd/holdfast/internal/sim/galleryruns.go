@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // summaryFiles are what makes a directory a run: a simulated one or a live one.
-var summaryFiles = []string{"run.json", run.LiveFile}
+var summaryFiles = []string{"run.json", sim.LiveFile}
 
 // savedRun is a saved run in the list.
 type savedRun struct {
@@ -90,7 +90,7 @@ func readSavedRun(files fs.FS, name string) (savedRun, bool) {
 		k.Broken = err.Error()
 		return k, true
 	}
-	k.Date, k.Live = info.ModTime(), file == run.LiveFile
+	k.Date, k.Live = info.ModTime(), file == sim.LiveFile
 	entries, err := fs.ReadDir(files, name)
 	if err != nil {
 		k.Broken = err.Error()
@@ -99,7 +99,7 @@ func readSavedRun(files fs.FS, name string) (savedRun, bool) {
 	for _, e := range entries {
 		if i, err := e.Info(); err == nil && i.Mode().IsRegular() {
 			k.Bytes += i.Size()
-			k.Report = k.Report || e.Name() == run.ReportFile
+			k.Report = k.Report || e.Name() == sim.ReportFile
 		}
 	}
 	s, err := readSummary(files, name, file)
@@ -121,9 +121,9 @@ func summaryOf(files fs.FS, name string) (info fs.FileInfo, file string, err err
 }
 
 // readSummary reads the common part of both kinds of summaries.
-func readSummary(files fs.FS, name, file string) (run.Summary, error) {
+func readSummary(files fs.FS, name, file string) (sim.Summary, error) {
 	const most = 64 << 10 // bytes: a summary has some hundred
-	var s run.Summary
+	var s sim.Summary
 	f, err := files.Open(name + "/" + file)
 	if err != nil {
 		return s, err
@@ -134,7 +134,7 @@ func readSummary(files fs.FS, name, file string) (run.Summary, error) {
 		return s, err
 	}
 	if err := json.Unmarshal(b, &s); err != nil {
-		return run.Summary{}, fmt.Errorf("%s is not the summary of a run: %w", file, err)
+		return sim.Summary{}, fmt.Errorf("%s is not the summary of a run: %w", file, err)
 	}
 	return s, nil
 }

@@ -17,9 +17,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/explore"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/search/explore"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // campaignFile has the progress of a hunt, in its directory.
@@ -121,7 +121,7 @@ func (o *huntOptions) hunt(ctx context.Context, streams *style.Streams, asJSON b
 	ctx, cancel := context.WithTimeout(ctx, o.forTime)
 	defer cancel()
 	var kept error
-	hunter := hunt.Hunter{Workers: o.workers, Known: known, Stop: ctx.Done(), Failed: func(seed uint64, r *run.Result) {
+	hunter := hunt.Hunter{Workers: o.workers, Known: known, Stop: ctx.Done(), Failed: func(seed uint64, r *sim.Result) {
 		printResult(streams, r)
 		_, err := o.write(streams, r, seed)
 		kept = errors.Join(kept, err)

@@ -10,12 +10,12 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/explore"
-	"github.com/holdfastdb/holdfast/testsuite/mutants"
+	"github.com/holdfastdb/holdfast/testsuite/bugs/planted"
+	"github.com/holdfastdb/holdfast/testsuite/search/explore"
 )
 
 type mutantOptions struct {
-	mutants.Options
+	planted.Options
 	list     bool
 	out      string
 	strategy string
@@ -54,7 +54,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 				return exit.Usagef("use one of these", "--strategy: %w", err)
 			}
 			if o.ablate {
-				o.Ablate = mutants.AblationTime
+				o.Ablate = planted.AblationTime
 			}
 			return o.score(c, streams)
 		},
@@ -76,20 +76,20 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 }
 
 func listMutants(streams *style.Streams) error {
-	all, err := mutants.All()
+	all, err := planted.All()
 	if err != nil {
 		return err
 	}
-	origins := make(map[mutants.Origin]int)
+	origins := make(map[planted.Origin]int)
 	for _, m := range all {
 		origins[m.Origin]++
 		streams.Data("%-10s %s (%s)", m.ID, m.Title, m.Source)
 	}
-	streams.Talk("%d bugs were reported in other systems, and %d are Holdfast's own", origins[mutants.External], origins[mutants.Own])
+	streams.Talk("%d bugs were reported in other systems, and %d are Holdfast's own", origins[planted.External], origins[planted.Own])
 	return nil
 }
 
-func printScore(streams *style.Streams, s *mutants.Score) {
+func printScore(streams *style.Streams, s *planted.Score) {
 	seeds, _ := s.Seeds()
 	cpu, _ := s.CPU()
 	if r := s.Replayed; r != nil {
@@ -106,8 +106,8 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 }
 
 // printRejection prints the result of running a bug against the specification alone.
-func printRejection(streams *style.Streams, s *mutants.Score) {
-	r, claim := cmp.Or(s.Rejection, &mutants.Rejection{}), &s.Mutant.Specification
+func printRejection(streams *style.Streams, s *planted.Score) {
+	r, claim := cmp.Or(s.Rejection, &planted.Rejection{}), &s.Mutant.Specification
 	streams.Data("%-10s %-16s %6d seeds %10s CPU  %s", s.Mutant.ID, s.Status(), r.Runs, style.Duration(r.CPU), cmp.Or(r.Rule, claim.Reason))
 	if r.Rule == "" && r.Panics+r.Floods > 0 {
 		streams.Talk("  %d runs ended in a panic and %d in a flood of messages, which are not rejections", r.Panics, r.Floods)
@@ -118,7 +118,7 @@ func printRejection(streams *style.Streams, s *mutants.Score) {
 	printProblems(streams, s)
 }
 
-func printProblems(streams *style.Streams, s *mutants.Score) {
+func printProblems(streams *style.Streams, s *planted.Score) {
 	if r, want := s.Rejection, s.Mutant.Specification.Rule; r != nil {
 		if want != "" && r.Rule != want && !s.Undecided() {
 			streams.Talk("  the rule %s should reject it, but %s did", want, cmp.Or(r.Rule, "none"))
@@ -133,13 +133,13 @@ func printProblems(streams *style.Streams, s *mutants.Score) {
 }
 
 func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
-	show, summary := printScore, mutants.Summary
+	show, summary := printScore, planted.Summary
 	if o.Specification {
-		show, summary = printRejection, mutants.RejectionSummary
+		show, summary = printRejection, planted.RejectionSummary
 	}
 	var missed []string
 	interrupted := 0
-	o.Progress = func(s *mutants.Score) {
+	o.Progress = func(s *planted.Score) {
 		if !s.Found() && c.Context().Err() != nil {
 			interrupted++
 			return
@@ -149,14 +149,14 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 		}
 		show(streams, s)
 	}
-	scores, err := mutants.Run(c.Context(), &o.Options)
+	scores, err := planted.Run(c.Context(), &o.Options)
 	if err != nil {
 		return err
 	}
 	if interrupted == 0 { // A summary would count the bugs that were not tried as missed.
 		streams.Talk("%s", summary(scores))
 	}
-	if err := writeOut(o.out, func(w io.Writer) error { return mutants.WriteMarkdown(w, scores) }); err != nil {
+	if err := writeOut(o.out, func(w io.Writer) error { return planted.WriteMarkdown(w, scores) }); err != nil {
 		return err
 	}
 	if len(missed) > 0 {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
-	"github.com/holdfastdb/holdfast/testsuite/mutation"
+	"github.com/holdfastdb/holdfast/internal/overlay"
+	"github.com/holdfastdb/holdfast/testsuite/bugs/generated"
 )
 
 // mutatedByDefault are the store and the commands that move its data.
@@ -80,11 +80,11 @@ func (o *mutateOptions) run(c *cobra.Command, streams *style.Streams, packages [
 	if o.list || len(mutants) == 0 {
 		return listGenerated(c, streams, mutants)
 	}
-	seeds := map[mutation.Testbed]uint64{mutation.Simulation: o.simulated, mutation.Dialogs: o.dialogs, mutation.Chaos: o.chaos}
-	report, err := mutation.Measure(c.Context(), root, mutants, mutation.Options{
+	seeds := map[generated.Testbed]uint64{generated.Simulation: o.simulated, generated.Dialogs: o.dialogs, generated.Chaos: o.chaos}
+	report, err := generated.Measure(c.Context(), root, mutants, generated.Options{
 		From: o.from, Seeds: seeds, Workers: o.workers,
-		Begin: func(t mutation.Testbed) { streams.Talk("running %d seeds: %s", seeds[t], t) },
-		Found: func(r *mutation.Result) {
+		Begin: func(t generated.Testbed) { streams.Talk("running %d seeds: %s", seeds[t], t) },
+		Found: func(r *generated.Result) {
 			streams.Talk("%-13s %v (%v: %s)", r.Status(), r.Mutant, r.Found.Trial, r.Found.Fingerprint)
 		},
 	})
@@ -104,25 +104,25 @@ func (o *mutateOptions) run(c *cobra.Command, streams *style.Streams, packages [
 }
 
 // choose returns the mutants that the flags select.
-func (o *mutateOptions) choose(ctx context.Context, streams *style.Streams, root string, packages []string) ([]*mutation.Mutant, error) {
-	all, err := mutation.Generate(ctx, root, packages)
+func (o *mutateOptions) choose(ctx context.Context, streams *style.Streams, root string, packages []string) ([]*generated.Mutant, error) {
+	all, err := generated.Generate(ctx, root, packages)
 	if err == nil && o.since != "" {
-		all, err = mutation.InDiff(ctx, root, o.since, all)
+		all, err = generated.InDiff(ctx, root, o.since, all)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if len(o.only) > 0 {
-		return mutation.Pick(all, o.only)
+		return generated.Pick(all, o.only)
 	}
-	sample := mutation.Sample(all, o.sample, o.from)
+	sample := generated.Sample(all, o.sample, o.from)
 	streams.Talk("the sample has %d of %d mutants", len(sample), len(all))
 	return sample, nil
 }
 
-func listGenerated(c *cobra.Command, streams *style.Streams, mutants []*mutation.Mutant) error {
+func listGenerated(c *cobra.Command, streams *style.Streams, mutants []*generated.Mutant) error {
 	if printJSON(c) {
-		return encode(streams, map[string]any{"mutants": append([]*mutation.Mutant{}, mutants...)})
+		return encode(streams, map[string]any{"mutants": append([]*generated.Mutant{}, mutants...)})
 	}
 	for _, m := range mutants {
 		streams.Data("%v", m)
@@ -131,7 +131,7 @@ func listGenerated(c *cobra.Command, streams *style.Streams, mutants []*mutation
 }
 
 // printMutationReport prints the survivors, and the score of each top-level directory.
-func printMutationReport(streams *style.Streams, report *mutation.Report) {
+func printMutationReport(streams *style.Streams, report *generated.Report) {
 	const all = "total"
 	statuses := make(map[string]map[string]int)
 	for _, r := range report.Results {
@@ -149,7 +149,7 @@ func printMutationReport(streams *style.Streams, report *mutation.Report) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(statuses)) {
 		n := statuses[name]
-		streams.Data("%-8s %3d of %3d found, %3d not noticed, %3d never reached", name, n[mutation.Found], n[all], n[mutation.NotNoticed], n[mutation.NeverReached])
+		streams.Data("%-8s %3d of %3d found, %3d not noticed, %3d never reached", name, n[generated.Found], n[all], n[generated.NotNoticed], n[generated.NeverReached])
 	}
 	streams.Talk("%d runs; %d failures were not repeated by any single mutant", report.Runs, report.Unexplained)
 	for _, f := range report.Unmodified {

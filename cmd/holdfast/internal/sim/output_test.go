@@ -18,12 +18,12 @@ func TestRunSimulatesBothKindsOfClustersAndSummarizes(t *testing.T) {
 		"--keep-going": "1 sharded, 1 unsharded", "--sharded": "2 sharded, 0 unsharded",
 		"--unsharded": "0 sharded, 2 unsharded", "--sharded=false": "0 sharded, 2 unsharded",
 	} {
-		_, _, talk := sim("run", "--seeds", "2", "--dir", t.TempDir(), flag)
+		_, _, talk := runSim("run", "--seeds", "2", "--dir", t.TempDir(), flag)
 		require.Contains(t, talk, want, flag)
 		require.Contains(t, talk, "checked: ")
 		require.NotContains(t, talk, "world Events")
 	}
-	_, _, talk := sim("run", "--seeds", "1", "--counters", "--dir", t.TempDir())
+	_, _, talk := runSim("run", "--seeds", "1", "--counters", "--dir", t.TempDir())
 	require.Contains(t, talk, "world Events")
 }
 
@@ -39,7 +39,7 @@ func TestAnInterruptedRunStopsAndDoesNotPass(t *testing.T) {
 // plan of a failed run by one that passes, or changes its course but not its failure.
 func TestReplaySaysThatAFailureIsGone(t *testing.T) {
 	dir := t.TempDir()
-	code, _, talk := sim("replay", leases, "--keep", dir)
+	code, _, talk := runSim("replay", leases, "--keep", dir)
 	require.Equal(t, exit.Violation, code, talk)
 	require.NotContains(t, talk, "needs at least", "a violation is not also reported as a lack of evidence")
 
@@ -47,7 +47,7 @@ func TestReplaySaysThatAFailureIsGone(t *testing.T) {
 	require.NoError(t, err)
 	otherHash := strings.Replace(string(recorded), `"trace_hash": "`, `"trace_hash": "0`, 1)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "run.json"), []byte(otherHash), 0o600))
-	code, _, talk = sim("replay", dir)
+	code, _, talk = runSim("replay", dir)
 	require.Equal(t, exit.Violation, code, talk)
 	require.Contains(t, talk, "the program has changed")
 	require.NotContains(t, talk, "gone")
@@ -55,7 +55,7 @@ func TestReplaySaysThatAFailureIsGone(t *testing.T) {
 	var fixed strings.Builder
 	require.NoError(t, calm().Encode(&fixed))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "plan.json"), []byte(fixed.String()), 0o600))
-	code, _, talk = sim("replay", dir)
+	code, _, talk = runSim("replay", dir)
 	require.Equal(t, exit.OK, code, talk)
 	require.Contains(t, talk, "The failure is gone")
 }

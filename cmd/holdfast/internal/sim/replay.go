@@ -11,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 func replayCommand(streams *style.Streams) *cobra.Command {
@@ -48,8 +48,8 @@ func replayCommand(streams *style.Streams) *cobra.Command {
 }
 
 // readPlan reads the plan to replay.
-func readPlan(path string) (p *plan.Plan, recorded run.Summary, err error) {
-	if p, recorded, err = run.Read(path); err != nil {
+func readPlan(path string) (p *plan.Plan, recorded sim.Summary, err error) {
+	if p, recorded, err = sim.Read(path); err != nil {
 		return nil, recorded, exit.With(exit.Failure, fmt.Errorf("cannot replay: %w", err),
 			usePlan)
 	}
@@ -74,7 +74,7 @@ func replayMany(streams *style.Streams, path, dir string, seeds uint64, asJSON b
 			other.Seed = seed
 			return other
 		},
-		Failed: func(r *run.Result) {
+		Failed: func(r *sim.Result) {
 			printResult(streams, r)
 			if first && dir != "" {
 				kept = r.Write(dir)
@@ -101,17 +101,17 @@ func replay(streams *style.Streams, path, dir string, trace, asJSON bool) error 
 	if err != nil {
 		return err
 	}
-	var o run.Options
+	var o sim.Options
 	if trace {
-		o.Sink = func(e netsim.Event) { streams.Data("%s", run.Describe(e)) }
+		o.Sink = func(e netsim.Event) { streams.Data("%s", sim.Describe(e)) }
 	}
-	r := run.Execute(p, o)
+	r := sim.Execute(p, o)
 	printResult(streams, r)
 	if dir != "" {
 		if err := r.Write(dir); err != nil {
 			return fmt.Errorf("saving the run: %w", err)
 		}
-		streams.Talk("report: %s", filepath.Join(dir, run.ReportFile))
+		streams.Talk("report: %s", filepath.Join(dir, sim.ReportFile))
 	}
 	now := r.Summarize()
 	changed := recorded.TraceHash != "" && now.TraceHash != recorded.TraceHash

@@ -18,11 +18,11 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/summary"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
+	"github.com/holdfastdb/holdfast/testsuite/sim/summary"
+	"github.com/holdfastdb/holdfast/testsuite/sim/workload/all"
 )
 
 // maxVacuous is the share of vacuous runs above which the whole is vacuous.
@@ -113,14 +113,14 @@ func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bo
 	}
 	begin := time.Now()
 	last := begin
-	keep := func(r *run.Result) string {
+	keep := func(r *sim.Result) string {
 		dir, err := o.write(streams, r, r.Plan.Seed)
 		kept = errors.Join(kept, err)
 		return dir
 	}
 	options := hunt.Options{
 		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Plan: o.draw, Known: known, Stop: ctx.Done(),
-		Failed: func(r *run.Result) {
+		Failed: func(r *sim.Result) {
 			dir := keep(r)
 			if len(failed) < mostShown {
 				failed = append(failed, failedRun{r, dir})
@@ -133,7 +133,7 @@ func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bo
 			}
 		},
 	}
-	options.Sound = func(r *run.Result) {
+	options.Sound = func(r *sim.Result) {
 		if o.keep || r.Verdict.Outcome == verdict.Unknown {
 			keep(r)
 		}
@@ -162,14 +162,14 @@ func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bo
 	streams.Talk("%s simulated in %s", style.Duration(report.Virtual), style.Duration(took))
 	for _, f := range failed {
 		printResult(streams, f.result)
-		streams.Talk("report: %s\nreplay: %[2]s sim replay %[3]s\nshrink: %[2]s sim shrink %[3]s", filepath.Join(f.dir, run.ReportFile), program(), f.dir)
+		streams.Talk("report: %s\nreplay: %[2]s sim replay %[3]s\nshrink: %[2]s sim shrink %[3]s", filepath.Join(f.dir, sim.ReportFile), program(), f.dir)
 	}
 	return exit.Ended(outcome(report))
 }
 
 // failedRun is a run that has failed, and its directory.
 type failedRun struct {
-	result *run.Result
+	result *sim.Result
 	dir    string
 }
 
@@ -230,8 +230,8 @@ func outcome(r *hunt.Report) verdict.Outcome {
 }
 
 // write saves a run (SIMCMD-2), and returns its directory.
-func (o *runOptions) write(streams *style.Streams, r *run.Result, seed uint64) (string, error) {
-	dir := run.VacantDir(filepath.Join(o.dir, fmt.Sprint("seed-", seed)), &r.Verdict)
+func (o *runOptions) write(streams *style.Streams, r *sim.Result, seed uint64) (string, error) {
+	dir := sim.VacantDir(filepath.Join(o.dir, fmt.Sprint("seed-", seed)), &r.Verdict)
 	if err := r.Write(dir); err != nil {
 		return "", err
 	}
@@ -240,7 +240,7 @@ func (o *runOptions) write(streams *style.Streams, r *run.Result, seed uint64) (
 }
 
 // printResult explains the verdict of a run.
-func printResult(streams *style.Streams, r *run.Result) {
+func printResult(streams *style.Streams, r *sim.Result) {
 	streams.Talk("\nseed %d: %s after %s of simulated time", r.Plan.Seed, exit.Outcome(r.Verdict.Outcome), style.Duration(r.Virtual))
 	for _, reason := range r.Verdict.Reasons {
 		streams.Talk("  %s", reason)

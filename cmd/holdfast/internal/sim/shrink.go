@@ -15,11 +15,11 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
-	"github.com/holdfastdb/holdfast/testsuite/mutants"
+	"github.com/holdfastdb/holdfast/testsuite/bugs/planted"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/search/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/search/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 type shrinkOptions struct {
@@ -90,7 +90,7 @@ func (o *shrinkOptions) check(args []string) error {
 
 // shrinkRun shrinks a run of this program.
 func (o *shrinkOptions) shrinkRun(ctx context.Context, streams *style.Streams, path string, asJSON bool) error {
-	p, _, err := run.ReadPlan(path)
+	p, _, err := sim.ReadPlan(path)
 	if err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot shrink: %w", err), usePlan)
 	}
@@ -169,7 +169,7 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 	}
 	streams.Talk("%d runs in %s%s", r.Runs, style.Duration(r.Took), ended)
 	if r.Plan != nil && r.Plan.Schedule != 0 {
-		streams.Talk("report: %s; the command that repeats it: %s", filepath.Join(dir, run.ReportFile), filepath.Join(dir, "REPLAY.txt"))
+		streams.Talk("report: %s; the command that repeats it: %s", filepath.Join(dir, sim.ReportFile), filepath.Join(dir, "REPLAY.txt"))
 		return
 	}
 	streams.Talk("explanation: %s; Go test: %s", filepath.Join(dir, "story.txt"), filepath.Join(dir, shrink.TestFile))
@@ -177,7 +177,7 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 
 // shrinkMutants finds and shrinks runs with planted bugs.
 func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, args []string) error {
-	m := mutants.ShrinkOptions{Root: o.root, Only: o.mutants, From: o.seed, Runs: o.runs, Time: o.time, Workers: o.workers, Dir: o.dir}
+	m := planted.ShrinkOptions{Root: o.root, Only: o.mutants, From: o.seed, Runs: o.runs, Time: o.time, Workers: o.workers, Dir: o.dir}
 	if len(args) > 0 {
 		m.Of = args[0]
 	}
@@ -188,7 +188,7 @@ func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, 
 		m.Only = nil
 	}
 	failed := 0
-	m.Progress = func(s *mutants.Shrinking) {
+	m.Progress = func(s *planted.Shrinking) {
 		if s.Err != nil {
 			failed++
 			streams.Talk("%v", s.Err)
@@ -198,11 +198,11 @@ func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, 
 		printShrunk(streams, s.Report.Shrunk, s.Dir)
 		streams.Talk("seed %d; %s CPU; result without the bug: %s", s.Report.Found.Seed, style.Duration(s.Report.ShrinkCPU), exit.Outcome(s.Clean))
 	}
-	list, err := mutants.ShrinkAll(c.Context(), m)
+	list, err := planted.ShrinkAll(c.Context(), m)
 	if err != nil {
 		return err
 	}
-	if err := writeOut(o.out, func(w io.Writer) error { return mutants.WriteShrinkTable(w, &m, list) }); err != nil {
+	if err := writeOut(o.out, func(w io.Writer) error { return planted.WriteShrinkTable(w, &m, list) }); err != nil {
 		return err
 	}
 	if failed > 0 {

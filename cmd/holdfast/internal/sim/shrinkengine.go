@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
-	"github.com/holdfastdb/holdfast/testsuite/shrink"
-	"github.com/holdfastdb/holdfast/testsuite/subprocess"
+	"github.com/holdfastdb/holdfast/testsuite/search/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // shrinkEngine executes the plans that the shrinker tries, and saves the result.
@@ -46,7 +46,7 @@ func (o *shrinkOptions) engineOf(ctx context.Context, streams *style.Streams, p 
 		if _, err := runner.Run(ctx, subprocess.Job{Plan: r.Plan, Schedule: r.Plan.Schedule, Dir: dir}); err != nil {
 			return err
 		}
-		return run.WriteFiles(dir, run.File{Name: "shrink.json", Write: run.JSON(r)})
+		return sim.WriteFiles(dir, sim.File{Name: "shrink.json", Write: sim.JSON(r)})
 	}
 	return &shrinkEngine{probe: runner.Probe(ctx), save: save, close: remove}, nil
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// A recording from the server, indexed by time. The types mirror testsuite/play/recording.go, which
+// A recording from the server, indexed by time. The types mirror testsuite/sim/play/recording.go, which
 // documents their fields. Times are microseconds.
 
 /**

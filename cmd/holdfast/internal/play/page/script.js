@@ -2,7 +2,7 @@
 // The script: what was done, as a link, a file, and a request to the server.
 
 /**
- * The types mirror testsuite/play/script.go.
+ * The types mirror testsuite/sim/play/script.go.
  * @typedef {{at: number, do: string, node?: number, key?: string, value?: string, seed?: number}} Action
  * @typedef {{cluster: string, seed: number, actions: Action[], plan?: string}} Script
  */

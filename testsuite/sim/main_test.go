@@ -1,0 +1,12 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/gc"
+)
+
+func TestMain(m *testing.M) {
+	gc.Ease()
+	m.Run()
+}
