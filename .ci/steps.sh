@@ -74,7 +74,7 @@ race_test() {
 	packages=$(without ./testsuite <<<"$2")
 	# shellcheck disable=SC2086 # It is a list.
 	[[ -z $packages ]] || HOLDFAST_TESTS=$size go_test_race -skip "${RACE_SKIP-}" $packages || status=1
-	[[ $packages == "$2" ]] || HOLDFAST_TESTS=$size go_test_race -run TestChaosInProcess ./testsuite || status=1
+	[[ $packages == "$2" ]] || HOLDFAST_TESTS=$size go_test_race -run 'TestChaos(InProcess|Dialogs)' ./testsuite || status=1
 	return $status
 }
 

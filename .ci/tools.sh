@@ -225,8 +225,9 @@ use_go() {
 }
 
 # chaos_in_process runs real servers in one process: chaos_in_process FIRST_SEED COUNT [FLAG...].
+# The flag -run selects the runs with faults, or the dialogs.
 chaos_in_process() {
-	HOLDFAST_IN_PROCESS=$1-$(($1 + $2 - 1)) go_test -count=1 "${@:3}" -run TestChaosInProcess ./testsuite
+	HOLDFAST_IN_PROCESS=$1-$(($1 + $2 - 1)) go_test -count=1 -run 'TestChaos(InProcess|Dialogs)' "${@:3}" ./testsuite
 }
 
 # fuzz_all runs each fuzz target with the given function, which gets a directory and a name.

@@ -12,6 +12,7 @@ func TestMain(m *testing.M) {
 	hunt.EaseGC()
 	slog.SetDefault(slog.New(slog.DiscardHandler)) // where real clients report renewed certificates
 	code := m.Run()
+	_ = os.RemoveAll(runnerDir) // It is temporary, and may not exist.
 	printTotal()
 	os.Exit(code)
 }

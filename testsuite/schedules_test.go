@@ -23,15 +23,17 @@ import (
 // same time, with frequent and with rare collections. Another schedule must change the hash.
 func TestSchedulesRepeatInProcessRuns(t *testing.T) {
 	schedules := requireSchedules(t)
-	runner, err := newInProcessEngine(t).runner()
+	runner, err := scheduledRunner()
 	require.NoError(t, err)
-	hash := func(t *testing.T, seed, number uint64, gcPercent int) uint64 {
+	hash := func(t *testing.T, seed, number uint64, gcPercent int) (sum uint64) {
 		configured := subprocess.Runner{Program: runner.Program, Env: []string{fmt.Sprint("GOGC=", gcPercent)}}
-		r, err := configured.Run(t.Context(), subprocess.Job{Seed: seed, Schedule: number})
-		if !assert.NoError(t, err) {
-			return 0
+		for _, dialogs := range []bool{false, true} {
+			r, err := configured.Run(t.Context(), subprocess.Job{Seed: seed, Dialogs: dialogs, Schedule: number})
+			if assert.NoError(t, err) {
+				sum += r.Hash
+			}
 		}
-		return r.Hash
+		return sum
 	}
 	jobs := []subprocess.Job{{Seed: 1}, {Seed: 31006}} // The second seed has TLS.
 	if os.Getenv(subprocess.Variable) != "" {
@@ -57,7 +59,7 @@ func TestSchedulesRepeatInProcessRuns(t *testing.T) {
 // Method: the network is so slow that no client finishes.
 func TestAFailingInProcessRunRepeatsAndShrinks(t *testing.T) {
 	schedules := requireSchedules(t)
-	runner, err := newInProcessEngine(t).runner()
+	runner, err := scheduledRunner()
 	require.NoError(t, err)
 	p := &plan.Plan{Version: plan.Version, Seed: 1, Nodes: 1, Clients: 1, Settings: plan.ServerSettings(), HealAt: time.Second, Network: plan.Network{DelayBase: time.Minute}}
 	for i := range 8 {

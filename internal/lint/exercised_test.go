@@ -18,7 +18,10 @@ import (
 // testbedCallers are the packages whose calls of the Go client every in-process run may execute:
 // the workloads, the activities, and the front ends of a node. TestChaosInProcess requires that the
 // runs use each method and command of those front ends.
-var testbedCallers = []string{"testsuite/clients", "testsuite/inprocess", "kv/service", "kv/etcd", "kv/redis", "kv/server"}
+var testbedCallers = []string{
+	"testsuite/clients", "testsuite/inprocess", "testsuite/inprocess/activity/connections", "testsuite/inprocess/activity/etcdapi",
+	"testsuite/inprocess/activity/operations", "testsuite/inprocess/activity/permissions", "kv/service", "kv/etcd", "kv/redis", "kv/server",
+}
 
 // Goal: no exported function or method of the Go client is outside the randomized runs.
 func TestTheTestbedCallsAllOfTheGoClient(t *testing.T) {

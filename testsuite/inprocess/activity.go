@@ -1,6 +1,10 @@
 package inprocess
 
-import "context"
+import (
+	"context"
+
+	"github.com/holdfastdb/holdfast/testsuite/clients"
+)
 
 // Activity is something that happens in a run besides the plan's workloads and faults, such as an
 // operator's procedure or a monitor. Each hook may be nil. Hooks report through Run, and must close
@@ -17,6 +21,11 @@ type Activity struct {
 	// Finish runs after healing, once the clients have finished. Its context ends after
 	// Run.RecoveryBound, or after a violation. An error is a violation of liveness.
 	Finish func(ctx context.Context) error
+	// UseClients is like Finish, but runs after every Finish and after the monitors have ended, just
+	// before the clients are closed.
+	UseClients func(ctx context.Context, workloads *clients.Run) error
+	// NeedsBackup makes the clients take backups, one of which becomes Run.Backup.
+	NeedsBackup bool
 	// Finale is like Finish, but runs after every Finish, when the clients are closed. It may
 	// change the data, or destroy the cluster, so each Finale must check in what state it finds the
 	// nodes.
@@ -25,35 +34,19 @@ type Activity struct {
 	Check func()
 }
 
-// activities lists the activities of every run, in the order of their hooks. The function is called
-// before any node starts, and may append to Cluster.Configure. It returns nil if the activity is
-// not part of the run.
-var activities = []struct {
-	name string
-	new  func(*Run) *Activity
-}{
+// NamedActivity is an entry in a list of activities.
+type NamedActivity struct {
+	// Name is the aspect of the violation if a hook returns an error.
+	Name string
+	// New is called before any node starts, and may append to Cluster.Configure. It returns nil if
+	// the activity is not part of the run.
+	New func(*Run) *Activity
+}
+
+// everyRun has the plan's upgrade and the checks that no run may lack. Their hooks come first.
+var everyRun = []NamedActivity{
 	{"upgrade", newUpgrade},
 	{"settings", newSettingsCheck},
 	{"logs", newLogCheck},
 	{"convergence", newConvergence},
-	{"leaks", newLeakCheck},
-	{"slow-connections", newSlowConnections},
-	{"monitoring", newMonitoring},
-	{"mistakes", newMistakes},
-	{"etcd", newEtcdClients},
-	{"etcd-crowd", newEtcdCrowd},
-	{"etcd-locks", newEtcdLocks},
-	{"cut-off", newCutOff},
-	{"restoration", newRestoration},
-	{"revocation", newRevocation},
-	{"restart", newRestart},
-	{"full-disks", newFullDisks},
-	{"quota", newQuota},
-	{"typo", newTypo},
-	{"relocation", newRelocation},
-	{"rotation", newRotation},
-	{"offline-check", newOfflineCheck},
-	{"permissions", newPermissions},
-	{"verification", newVerification},
-	{"recovery", newLostMajority},
 }

@@ -27,25 +27,26 @@ type Client struct {
 	Net *memnet.Process
 	// TLSDir has the client's certificate. It is "" if the cluster is insecure.
 	TLSDir string
+	// Token is the credential of a client without a certificate.
+	Token string
+	// Credentials returns the client's credentials, which are nil if the cluster is insecure.
+	Credentials func() (*dial.Secure, error)
 
-	// token is the credential of a client without a certificate, and tokenFile contains it.
-	token, tokenFile string
-
-	cluster *Cluster
-	ip      netip.Addr
-	secure  func() (*dial.Secure, error)
+	tokenFile string
+	cluster   *Cluster
+	ip        netip.Addr
 }
 
 // NewClient adds a machine for clients. In a secure cluster it has a certificate with the role and
 // the name. Faults affect only the machines of the plan's clients, which the run creates itself.
 func (c *Cluster) NewClient(role secure.Role, name string) *Client {
-	r := c.run
+	r := c.Run
 	cl := &Client{cluster: c, ip: ipAddress(clientSubnet, int(r.clientMachines.Add(1)))}
 	cl.Net = r.Net.Start(cl.ip)
 	if c.PKI != nil {
 		cl.TLSDir = c.PKI.Dir(role, name)
 	}
-	cl.secure = sync.OnceValues(func() (*dial.Secure, error) {
+	cl.Credentials = sync.OnceValues(func() (*dial.Secure, error) {
 		if cl.TLSDir == "" {
 			return nil, nil
 		}
@@ -55,11 +56,21 @@ func (c *Cluster) NewClient(role secure.Role, name string) *Client {
 	return cl
 }
 
-// useToken replaces the client's certificate by a token. It must precede the first connection.
-func (c *Client) useToken(token string) error {
-	c.TLSDir = c.cluster.run.TempDir()
-	c.token, c.tokenFile = token, filepath.Join(c.TLSDir, "token")
-	c.secure = sync.OnceValues(c.loadCredentials)
+// WithoutCredentials returns another client on the same machine. Before it connects, it needs
+// UseCertificate or UseToken.
+func (c *Client) WithoutCredentials() *Client { return &Client{Net: c.Net, cluster: c.cluster} }
+
+// UseCertificate gives the client a certificate, which it reads only once.
+func (c *Client) UseCertificate(role secure.Role, name string) {
+	c.TLSDir = c.cluster.PKI.Dir(role, name)
+	c.Credentials = sync.OnceValues(c.loadCredentials)
+}
+
+// UseToken replaces the client's certificate by a token. It must precede the first connection.
+func (c *Client) UseToken(token string) error {
+	c.TLSDir = c.cluster.Run.TempDir()
+	c.Token, c.tokenFile = token, filepath.Join(c.TLSDir, "token")
+	c.Credentials = sync.OnceValues(c.loadCredentials)
 	return errors.Join(os.WriteFile(filepath.Join(c.TLSDir, secure.CAFile), c.cluster.PKI.CA.Certificate, 0o600),
 		os.WriteFile(c.tokenFile, []byte(token+"\n"), 0o600))
 }
@@ -85,7 +96,7 @@ func (c *Client) Config() client.Config {
 
 // Dial connects to the gRPC or Redis address of a node, with TLS if the cluster is secure.
 func (c *Client) Dial(ctx context.Context, address string) (net.Conn, error) {
-	s, err := c.secure()
+	s, err := c.Credentials()
 	if err != nil {
 		return nil, err
 	}
@@ -94,9 +105,9 @@ func (c *Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 
 // DialGRPC returns a connection to a node, which the caller must close.
 func (c *Client) DialGRPC(n *Node) (*grpc.ClientConn, error) {
-	options := c.cluster.run.notingCalls()
-	if c.token != "" {
-		options = append(options, grpc.WithPerRPCCredentials(bearer(c.token)))
+	options := c.cluster.Run.notingCalls()
+	if c.Token != "" {
+		options = append(options, grpc.WithPerRPCCredentials(bearer(c.Token)))
 	}
 	return dial.Node(n.Address(), c.Dial, options...)
 }
@@ -112,16 +123,43 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 // RequireTransportSecurity is false because Client.Dial performs the handshake, and not gRPC.
 func (bearer) RequireTransportSecurity() bool { return false }
 
-// dialRedis connects to the Redis port of a node, and logs in if the client has a token.
-func (c *Client) dialRedis(ctx context.Context, n *Node) (net.Conn, error) {
+// DialRedis connects to the Redis port of a node, and logs in if the client has a token.
+func (c *Client) DialRedis(ctx context.Context, n *Node) (net.Conn, error) {
 	conn, err := c.Dial(ctx, n.RedisAddress())
-	if err != nil || c.token == "" {
+	if err != nil || c.Token == "" {
 		return conn, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_, _ = conn.Write(keydialog.AppendCommand(nil, "AUTH", c.token)) // The read returns the cause of an error.
+	_, _ = conn.Write(keydialog.AppendCommand(nil, "AUTH", c.Token)) // The read returns the cause of an error.
 	if reply, err := bufio.NewReader(conn).ReadString('\n'); reply != "+OK\r\n" {
 		return nil, errors.Join(fmt.Errorf("AUTH returns %q", reply), err, conn.Close())
 	}
 	return conn, nil
+}
+
+// DialUnlimited returns a Go client that has the default limits, whatever the plan has drawn.
+func (c *Client) DialUnlimited(ctx context.Context) (*client.Client, error) {
+	cfg := c.Config()
+	cfg.MaxOutstanding, cfg.MaxQueued = 0, 0
+	return client.Dial(ctx, cfg)
+}
+
+// ScanAll returns all keys with a prefix. It retries until ctx ends.
+func (c *Client) ScanAll(ctx context.Context, prefix string) (map[string]client.Pair, error) {
+	native, err := c.DialUnlimited(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer native.Close()
+	pairs := map[string]client.Pair{}
+	err = Persist(ctx, func(ctx context.Context) error {
+		for pair, err := range native.Scan(ctx, []byte(prefix)) {
+			if err != nil {
+				return fmt.Errorf("scanning %s: %w", prefix, err)
+			}
+			pairs[string(pair.Key)] = pair
+		}
+		return nil
+	})
+	return pairs, err
 }

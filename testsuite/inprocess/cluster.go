@@ -3,6 +3,8 @@ package inprocess
 import (
 	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,7 +25,7 @@ const ClusterName = "in-process"
 const (
 	grpcPort  = 7001
 	redisPort = 6379
-	etcdPort  = 2379
+	EtcdPort  = 2379
 	httpPort  = 9090
 )
 
@@ -51,18 +53,18 @@ type Cluster struct {
 	Configure []func(*Node, *server.Config)
 	// PKI has the certificates. It is nil if the cluster is insecure.
 	PKI *PKI
+	Run *Run
+	// KeyspaceNames has the names of the keyspaces that the nodes serve.
+	KeyspaceNames []string
 
-	run *Run
-	// keyspaces has the names of the keyspaces that the nodes serve.
-	keyspaces []string
 	// observe returns the observer of a process. It may be nil.
-	observe func(*process) node.Observer
+	observe func(*Process) node.Observer
 }
 
 // NewCluster adds the machines of a cluster to the run, with empty disks. No node is started. Only
 // the links of the first cluster have faults. The run stops all nodes at its end.
 func (r *Run) NewCluster(name string, p *plan.Plan) *Cluster {
-	c := &Cluster{Name: name, Plan: p, run: r}
+	c := &Cluster{Name: name, Plan: p, Run: r}
 	if r.Variant.TLS {
 		c.PKI = newPKI(r, name)
 	}
@@ -73,10 +75,10 @@ func (r *Run) NewCluster(name string, p *plan.Plan) *Cluster {
 	for number := 1; number <= p.Machines(); number++ {
 		n := &Node{
 			Number: number, Disk: memfs.NewDisk(netsim.Derive(r.Plan.Seed, "inprocess/disk", uint64(subnet), uint64(number))),
-			cluster: c, ip: ipAddress(subnet, number), clock: clock{since: time.Now()},
+			Cluster: c, IP: ipAddress(subnet, number), clock: clock{since: time.Now()},
 		}
 		n.Disk.AddHook(syncLatency(&p.Disk))
-		r.Net.Start(n.ip).Kill() // the machine is on, and refuses connections
+		r.Net.Start(n.IP).Kill() // the machine is on, and refuses connections
 		c.Nodes = append(c.Nodes, n)
 	}
 	return c
@@ -137,8 +139,8 @@ func (c *Cluster) Groups() (groups []uint64) {
 	return groups
 }
 
-// replicaOf returns the status of a node's replica of a group, or nil.
-func replicaOf(st *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {
+// ReplicaOf returns the status of a node's replica of a group, or nil.
+func ReplicaOf(st *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {
 	for _, g := range st.Groups {
 		if g.Group == group && g.Replica != 0 {
 			return g
@@ -148,8 +150,39 @@ func replicaOf(st *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {
 }
 
 func (n *Node) String() string {
-	if n.cluster.Name != ClusterName {
-		return fmt.Sprintf("node %d of %s", n.Number, n.cluster.Name)
+	if n.Cluster.Name != ClusterName {
+		return fmt.Sprintf("node %d of %s", n.Number, n.Cluster.Name)
 	}
 	return fmt.Sprintf("node %d", n.Number)
+}
+
+// DependentNodes returns the running members that are not the only voter of any group. A removed
+// node may still count itself as a voter, but it has no leader.
+func (c *Cluster) DependentNodes() (nodes []*Node) {
+	for _, st := range c.Statuses() {
+		alone := func(g *kvpb.GroupStatus) bool { return slices.Equal(g.Voters, []uint64{st.Node}) }
+		member := func(g *kvpb.GroupStatus) bool { return g.LeaderNode != 0 && slices.Contains(g.Voters, st.Node) }
+		if slices.ContainsFunc(st.Groups, member) && !slices.ContainsFunc(st.Groups, alone) {
+			nodes = append(nodes, c.Node(int(st.Node)))
+		}
+	}
+	return nodes
+}
+
+// Describe returns the state of each node and replica, to explain a violation of liveness.
+func (c *Cluster) Describe() string {
+	var b strings.Builder
+	for _, n := range c.Nodes {
+		st := n.Status()
+		if st == nil {
+			fmt.Fprintf(&b, "%v is down, or does not respond\n", n)
+			continue
+		}
+		fmt.Fprintf(&b, "%v: level %d, table %d, %v %s %s %s\n", n, st.Level, st.TableVersion, st.Health, st.HealthReason, st.Refused, st.Failure)
+		for _, g := range st.Groups {
+			fmt.Fprintf(&b, "  group %d: %s in term %d, leader %d, voters %v, last %d, commit %d, applied %d\n",
+				g.Group, g.Role, g.Term, g.LeaderNode, g.Voters, g.Last, g.Commit, g.Applied)
+		}
+	}
+	return b.String()
 }

@@ -18,16 +18,16 @@ import (
 
 // config returns the configuration with which an operator would start the process. A setting that
 // has a field in server.Config is passed in that field, so that the run tests its way to the node.
-func (p *process) config() server.Config {
-	n, c := p.node, p.node.cluster
-	s, v := &c.Plan.Settings, &c.run.Variant
+func (p *Process) config() server.Config {
+	n, c := p.node, p.node.Cluster
+	s, v := &c.Plan.Settings, &c.Run.Variant
 	cfg := server.Config{
 		Node: env.NodeID(n.Number), ClusterName: c.Name, Version: "in-process",
 		Members: map[env.NodeID]string{env.NodeID(n.Number): n.Address()}, Join: n.Number > c.Plan.Nodes,
 		Listen: p.net.Listen, Dial: p.net.Dial, RedisAddress: n.RedisAddress(), MetricsAddress: n.HTTPAddress(),
 		Dir: DataDir, FS: storage.Files(p.mount), MaxFiles: 1 << 14, CacheBytes: v.CacheBytes, CompactBytes: int(s.CompactBytes),
 		HeartbeatInterval: s.Heartbeat, ElectionTimeout: s.ElectionTimeout, LeaseReads: s.LeaseReads, MaxClockDrift: s.MaxClockDrift,
-		Load: n.load, Logger: c.run.journal.logger(p.alive),
+		Load: n.load, Logger: c.Run.journal.logger(p.alive),
 		Tuning: v.Tuning,
 	}
 	if v.ShortRedisTimeout {
@@ -39,7 +39,7 @@ func (p *process) config() server.Config {
 	t.NoWriteStalls = true
 	t.NoProcessMetrics = schedule.Active() // Their values would change the length of a response.
 	if v.OwnClientDelay > 0 {
-		t.OwnClient = delayOwnClient(v.OwnClientDelay, new(atomic.Bool))
+		t.OwnClient = DelayOwnClient(v.OwnClientDelay, new(atomic.Bool))
 	}
 	if h := c.Plan.Sharding; h != nil && t.MaxHeld > 0 { // the plan's watches stay open in each partition
 		t.MaxHeld += (h.Partitions - 1) * t.MaxHeld / 2
@@ -58,7 +58,7 @@ func (p *process) config() server.Config {
 		}
 	}
 	if c.PKI != nil {
-		cfg.TLSDir = c.PKI.nodeDir(n)
+		cfg.TLSDir = c.PKI.NodeDir(n)
 	}
 	n.mu.Lock()
 	cfg.New, cfg.Rejoin = !n.hasRun && !n.wiped, n.wiped
@@ -73,8 +73,8 @@ func (p *process) config() server.Config {
 }
 
 // tune applies the settings of the plan that operators cannot change.
-func (p *process) tune(cfg *node.Config, deps *node.Deps) {
-	pl := p.node.cluster.Plan
+func (p *Process) tune(cfg *node.Config, deps *node.Deps) {
+	pl := p.node.Cluster.Plan
 	s := &pl.Settings
 	cfg.PreVote, cfg.CheckQuorum = !s.NoPreVote, !s.NoCheckQuorum
 	cfg.MaxAppendBytes, cfg.MaxInflightAppends = s.MaxAppendBytes, s.MaxInflightAppends
@@ -98,8 +98,8 @@ func (p *process) tune(cfg *node.Config, deps *node.Deps) {
 		d.MaxMoves, d.MaxMovesPerNode, d.GatherAfter = h.MaxMoves, h.MaxMoves, cmp.Or(h.GatherAfter, d.GatherAfter)
 	}
 	pl.Limits.ApplyToNode(cfg)
-	cfg.Tuning.Observer = func(name limit.Name) { p.node.cluster.run.Count(limits.Counter(name), 1) }
-	if observe := p.node.cluster.observe; observe != nil {
+	cfg.Tuning.Observer = func(name limit.Name) { p.node.Cluster.Run.Count(limits.Counter(name), 1) }
+	if observe := p.node.Cluster.observe; observe != nil {
 		deps.Observer = observe(p)
 	}
 	deps.Host = &host{Host: deps.Host, process: p}
@@ -109,7 +109,7 @@ func (p *process) tune(cfg *node.Config, deps *node.Deps) {
 // raises the node's average.
 func (n *Node) load() int {
 	const idle, busy, reports = 5, 100, 8
-	p, now := n.cluster.Plan, n.cluster.run.Now()
+	p, now := n.Cluster.Plan, n.Cluster.Run.Now()
 	if h := p.Sharding; h != nil && now >= 0 && now < p.HealAt {
 		if netsim.NewStream(p.Seed, "load", uint64(n.Number), uint64(now/(reports*h.ReportEvery))).Float64() < h.Busy {
 			return busy

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -109,7 +108,7 @@ func (c *convergence) lagging(committed map[uint64]uint64) error {
 		}
 		for _, st := range statuses {
 			i := slices.IndexFunc(leader.Configuration, func(m *kvpb.GroupMember) bool { return m.Node == st.Node })
-			switch g := replicaOf(st, group); {
+			switch g := ReplicaOf(st, group); {
 			case i < 0:
 			case g.GetReplica() != leader.Configuration[i].Replica:
 				return fmt.Errorf("node %d is a member of group %d, but lacks its replica", st.Node, group)
@@ -119,22 +118,4 @@ func (c *convergence) lagging(committed map[uint64]uint64) error {
 		}
 	}
 	return nil
-}
-
-// describe returns the state of each node and replica, to explain a violation of liveness.
-func describe(c *Cluster) string {
-	var b strings.Builder
-	for _, n := range c.Nodes {
-		st := n.Status()
-		if st == nil {
-			fmt.Fprintf(&b, "%v is down, or does not respond\n", n)
-			continue
-		}
-		fmt.Fprintf(&b, "%v: level %d, table %d, %v %s %s %s\n", n, st.Level, st.TableVersion, st.Health, st.HealthReason, st.Refused, st.Failure)
-		for _, g := range st.Groups {
-			fmt.Fprintf(&b, "  group %d: %s in term %d, leader %d, voters %v, last %d, commit %d, applied %d\n",
-				g.Group, g.Role, g.Term, g.LeaderNode, g.Voters, g.Last, g.Commit, g.Applied)
-		}
-	}
-	return b.String()
 }

@@ -34,9 +34,9 @@ const (
 func syncLatency(d *plan.Disk) memfs.Hook {
 	return func(op memfs.Op, name string) error {
 		if op&(memfs.OpSync|memfs.OpSyncDir) != 0 && (inLog(name) || isTable(name)) {
-			latency := d.FsyncBase + upTo(d.FsyncJitter)
+			latency := d.FsyncBase + UpTo(d.FsyncJitter)
 			if rand.Float64() < d.StallChance {
-				latency += upTo(d.StallMax)
+				latency += UpTo(d.StallMax)
 			}
 			time.Sleep(latency)
 		}
@@ -81,7 +81,7 @@ const failureLatency = 5 * time.Millisecond
 func (f *fault) fail(ops memfs.Op, match func(string) bool, err error, onlyOnce, restart bool) {
 	n := f.node
 	remove := n.Disk.AddHook(func(op memfs.Op, name string) error {
-		p := n.current()
+		p := n.Process()
 		if op&ops == 0 || !match(name) || p == nil || f.AddEffects(1) > 1 && onlyOnce {
 			return nil
 		}
@@ -181,7 +181,8 @@ func fuseFile(f *fault) {
 	}, 1)
 }
 
-func (n *Node) isDamaged() bool {
+// IsDamaged reports whether the disk has lost durable data.
+func (n *Node) IsDamaged() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.damaged

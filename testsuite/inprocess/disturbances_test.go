@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 )
 
@@ -102,7 +103,7 @@ func (l *loadTrial) slowMachines() error {
 		l.limitLinks(delay)
 	} else {
 		for _, n := range l.run.Cluster.Nodes {
-			defer n.brakes.release(n.brakes.apply(env.LaneWAL, delay))
+			defer n.HoldUp(env.LaneWAL, delay)()
 		}
 	}
 	// A small reserve bounds the writes in flight. Half of the rate that it allows is offered.
@@ -157,17 +158,17 @@ const outageLength = 1500 * time.Millisecond
 
 // outages interrupt a cluster for about outageLength.
 var outages = map[string]func(*loadTrial){
-	"restart":    func(l *loadTrial) { l.restartLeader((*Node).Stop) },
-	"power loss": func(l *loadTrial) { l.restartLeader((*Node).PowerLoss) },
+	"restart":    func(l *loadTrial) { l.restartLeader((*inprocess.Node).Stop) },
+	"power loss": func(l *loadTrial) { l.restartLeader((*inprocess.Node).PowerLoss) },
 	"stall": func(l *loadTrial) {
-		l.run.Cluster.Each(func(n *Node) {
-			defer n.brakes.release(n.brakes.apply(env.LaneWAL, 0))
+		l.run.Cluster.Each(func(n *inprocess.Node) {
+			defer n.HoldUp(env.LaneWAL, 0)()
 			time.Sleep(outageLength)
 		})
 	},
 }
 
-func (l *loadTrial) restartLeader(stop func(*Node) bool) {
+func (l *loadTrial) restartLeader(stop func(*inprocess.Node) bool) {
 	stop(l.leader)
 	time.Sleep(outageLength)
 	_ = l.leader.Start() // Start reports an error that no fault explains

@@ -77,7 +77,7 @@ func adapt(p *plan.Plan, s *rand.Rand) {
 			most = maxRestartsOfAKind
 		}
 		kept[f.Kind]++
-		return !supported(f.Kind) || kept[f.Kind] > most
+		return !Supports(f.Kind) || kept[f.Kind] > most
 	})
 	// Only the loss of power on a majority shows that a node acknowledges what it has not synced.
 	if kept[plan.Blackout] == 0 && s.IntN(3) > 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,21 +22,17 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/plan/limits"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
-	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
 
 // Options configure a run.
 type Options struct {
 	// Variant replaces DrawVariant of the plan's seed, if it is not nil.
 	Variant *Variant
-	// Activity returns one more activity for this run. It may be nil.
-	Activity func(*Run) *Activity
-	// Part selects the parts of the run.
-	Part subprocess.Part
+	// Activities are those that may be part of the run, in the order of their hooks.
+	Activities []NamedActivity
 	// Echo receives each line of Result.Log at once, for runs that hang or crash. It may be nil.
 	Echo func(line string)
 }
@@ -56,23 +53,28 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 	if o.Variant == nil {
 		o.Variant = new(DrawVariant(p.Seed))
 	}
-	r := &Result{Result: scenario.Result{Plan: p, Verdict: verdict.Verdict{Outcome: verdict.Pass}}, Variant: *o.Variant, Calls: map[string]bool{}}
-	r.Course = events.NewLog(events.DefaultLimit)
-	if o.Part != subprocess.OnlyDialogs {
-		// WithRestore only passes on the errors of the function.
-		chaos, _ := scenario.WithRestore(p, func(p *plan.Plan, restore *clients.Backup) (*scenario.Result, error) {
-			return r.add(executeOne(t, p, o, restore, (*execution).execute)), nil
-		})
-		r.Result = *chaos
-	}
-	if o.Part != subprocess.OnlyChaos && sim.Sound(&r.Verdict) {
-		variant := calmVariant(p.Seed)
-		o.Variant = &variant
-		dialogs := r.add(executeOne(t, calmPlan(p.Seed, &variant), o, nil, (*execution).converse))
-		r.Verdict = sim.WithRestored(&r.Verdict, &dialogs.Verdict)
-		r.Took += dialogs.Took
-		r.Log += dialogs.Log
-	}
+	r := &Result{Variant: *o.Variant, Calls: map[string]bool{}}
+	// WithRestore only passes on the errors of the function.
+	whole, _ := scenario.WithRestore(p, func(p *plan.Plan, restore *clients.Backup) (*scenario.Result, error) {
+		return r.add(executeOne(t, p, o, restore, (*execution).execute)), nil
+	})
+	r.Result = *whole
+	return r
+}
+
+// ExecuteFunc is like Execute, but calls play in place of the plan's workloads and faults, and of
+// all activities. The run has no machines until play adds them, and stops them afterwards.
+func ExecuteFunc(t *testing.T, p *plan.Plan, v Variant, play func(context.Context, *Run)) *Result {
+	r := &Result{Variant: v, Calls: map[string]bool{}}
+	r.Result = *r.add(executeOne(t, p, Options{Variant: &v}, nil, func(e *execution) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		e.open(cancel, 0)
+		play(ctx, e.Run)
+		cancel()
+		e.virtual = e.Now()
+		e.shutDown()
+	}))
 	return r
 }
 
@@ -84,7 +86,7 @@ func (r *Result) add(e *execution) *scenario.Result {
 		r.Calls[name] = r.Calls[name] || succeeded
 	}
 	res := &scenario.Result{Plan: e.Plan, Took: e.virtual, Observations: e.seen}
-	res.Course, res.Log, res.Backup = e.course, e.journal.String(), e.backup
+	res.Course, res.Log, res.Backup = e.course, e.journal.String(), e.Backup
 	res.Verdict, res.Differences = e.Judge()
 	return res
 }
@@ -135,7 +137,7 @@ func (r *Run) removeTempDirs(t *testing.T) {
 type execution struct {
 	*Run
 	options    Options
-	activities []namedActivity
+	activities []liveActivity
 	workloads  *clients.Run
 	virtual    time.Duration
 	seen       scenario.Observations
@@ -143,14 +145,15 @@ type execution struct {
 	leftovers string
 }
 
-type namedActivity struct {
+// liveActivity is an activity that is part of the run.
+type liveActivity struct {
 	name string
 	*Activity
 }
 
 // attackAfter calls Attack when the backup is restored and checked, since that check expects no
 // other keys, or when ctx has ended.
-func (a namedActivity) attackAfter(ctx context.Context, restored <-chan struct{}) {
+func (a liveActivity) attackAfter(ctx context.Context, restored <-chan struct{}) {
 	if !a.DuringRestore {
 		select {
 		case <-restored:
@@ -164,7 +167,7 @@ func (e *execution) execute() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	e.prepare(cancel)
-	n := &nemesis{Run: e.Run, links: newLinks(e.Run), operator: newOperator(e.Run)}
+	n := &nemesis{Run: e.Run, links: newLinks(e.Run), operator: NewOperator(e.Run)}
 	faults := scenario.NewExecutor(e.Plan, n.engine(), &e.Record)
 	var err error
 	if e.workloads, err = clients.New(ctx, e.clientsConfig(faults)); err != nil {
@@ -174,7 +177,7 @@ func (e *execution) execute() {
 		e.play(ctx, n, faults)
 	}
 	e.virtual = e.Now()
-	n.operator.close()
+	n.operator.Close()
 	e.shutDown()
 	for _, a := range e.activities {
 		if a.Check != nil {
@@ -183,16 +186,25 @@ func (e *execution) execute() {
 	}
 }
 
+// open creates the network, and sets time 0 to the end of the warm-up.
+func (e *execution) open(abort context.CancelFunc, warmUp time.Duration) {
+	e.began = time.Now().Add(warmUp)
+	e.abort = abort
+	e.Net = memnet.New(e.Variant.Network)
+	e.journal.began = e.began
+	e.journal.echo = e.options.Echo
+}
+
 // prepare creates the machines and the activities.
 func (e *execution) prepare(abort context.CancelFunc) {
-	e.began, e.abort, e.Net = time.Now(), abort, memnet.New(e.Variant.Network)
+	var warmUp time.Duration
 	if e.Variant.WarmUp {
-		e.began = e.began.Add(4 * e.Plan.Settings.ElectionTimeout)
+		warmUp = 4 * e.Plan.Settings.ElectionTimeout
 		if h := e.Plan.Sharding; h != nil {
-			e.began = e.began.Add(3 * h.ReportEvery)
+			warmUp += 3 * h.ReportEvery
 		}
 	}
-	e.journal.began, e.journal.echo = e.began, e.options.Echo
+	e.open(abort, warmUp)
 	e.Cluster = e.NewCluster(ClusterName, e.Plan)
 	for number := 1; number <= e.Plan.AllClients(); number++ {
 		role := secure.User
@@ -212,23 +224,18 @@ func (e *execution) prepare(abort context.CancelFunc) {
 	if e.Plan.Network.Duplicate > 0 {
 		e.Skipped("duplication of messages", "connections deliver each byte once")
 	}
-	add := func(name string, newActivity func(*Run) *Activity) {
-		if a := newActivity(e.Run); a != nil {
-			e.activities = append(e.activities, namedActivity{name, a})
+	for _, entry := range slices.Concat(everyRun, e.options.Activities) {
+		if a := entry.New(e.Run); a != nil {
+			e.activities = append(e.activities, liveActivity{entry.Name, a})
 		}
-	}
-	for _, a := range activities {
-		add(a.name, a.new)
-	}
-	if e.options.Activity != nil {
-		add("activity", e.options.Activity)
 	}
 }
 
 func (e *execution) clientsConfig(faults *scenario.Executor) clients.Config {
+	needsBackup := slices.ContainsFunc(e.activities, func(a liveActivity) bool { return a.NeedsBackup })
 	return clients.Config{
-		Plan: e.Plan, UnderFault: faults.UnderFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
-		Backups: endsWithRestore(e.Run), BackupTLSDir: e.Operator.TLSDir, Upgraded: e.upgraded.Load,
+		Plan: e.Plan, UnderFault: faults.UnderFault, RedisReplied: e.NoteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
+		Backups: needsBackup, BackupTLSDir: e.Operator.TLSDir, Upgraded: e.upgraded.Load,
 		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
 		Logs:    func() *clients.Logs { return e.logs },
 		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
@@ -288,12 +295,16 @@ func (e *execution) play(ctx context.Context, n *nemesis, faults *scenario.Execu
 	}
 	endMonitoring()
 	monitors.Wait()
-	e.bounded(ctx, "outage", e.interruptWrites)
+	for _, a := range e.activities {
+		if a.UseClients != nil {
+			e.bounded(ctx, a.name, func(ctx context.Context) error { return a.UseClients(ctx, e.workloads) })
+		}
+	}
 	e.await("the clients", func() {
 		if err := e.workloads.Close(); err != nil {
 			e.Logf("closing the clients: %v", err)
 		}
-		e.backup = e.workloads.Export()
+		e.Backup = e.workloads.Export()
 	})
 	for _, a := range e.activities {
 		e.bounded(ctx, a.name, a.Finale)
@@ -316,7 +327,7 @@ func (e *execution) bounded(whole context.Context, name string, step func(contex
 		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubble.Stacks())
 	}
 	if err != nil && whole.Err() == nil {
-		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, describe(e.Cluster)))
+		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, e.Cluster.Describe()))
 	}
 }
 

@@ -17,8 +17,8 @@ func (r *Run) Note(name string, succeeded bool) {
 	r.calls[name] = r.calls[name] || succeeded
 }
 
-// noteEtcdCall records a call of etcd's API, under its method and under its protocol.
-func (r *Run) noteEtcdCall(m etcdtest.Method, json, succeeded bool) {
+// NoteEtcdCall records a call of etcd's API, under its method and under its protocol.
+func (r *Run) NoteEtcdCall(m etcdtest.Method, json, succeeded bool) {
 	protocol := "gRPC"
 	if json {
 		protocol = "JSON"
@@ -27,8 +27,8 @@ func (r *Run) noteEtcdCall(m etcdtest.Method, json, succeeded bool) {
 	r.Note("etcd over "+protocol, succeeded)
 }
 
-// noteRedisReply records the reply to a Redis command.
-func (r *Run) noteRedisReply(command string, reply any) {
+// NoteRedisReply records the reply to a Redis command.
+func (r *Run) NoteRedisReply(command string, reply any) {
 	switch reply.(type) {
 	case resp.Error, error:
 	default:

@@ -16,7 +16,7 @@ import (
 // holds up its loop and its jobs.
 type host struct {
 	env.Host
-	process *process
+	process *Process
 	ticks   tickCheck
 	spins   spinCheck
 }
@@ -80,7 +80,7 @@ type slowJob struct {
 func (j *slowJob) Run() {
 	p := j.host.process
 	if j.lane != env.LaneWAL && rand.IntN(2) == 0 {
-		sleep.For(p.alive, upTo(p.node.cluster.Plan.Disk.ApplyJitter))
+		sleep.For(p.alive, UpTo(p.node.Cluster.Plan.Disk.ApplyJitter))
 	}
 	p.node.brakes.pass(p.alive, j.lane)
 	j.Job.Run()
@@ -92,7 +92,8 @@ func (j *slowJob) Done() {
 	j.Job.Done()
 }
 
-func upTo(d time.Duration) time.Duration { return rand.N(d + 1) }
+// UpTo returns a random duration of at most d.
+func UpTo(d time.Duration) time.Duration { return rand.N(d + 1) }
 
 // Brakes act on a kind of lane, or on one of these.
 const (
@@ -168,6 +169,16 @@ func (b *brakes) pass(alive context.Context, work env.Lane) {
 		}
 	}
 }
+
+// HoldUp delays each job of a lane until release is called. With a delay of 0, the jobs wait for
+// that call.
+func (n *Node) HoldUp(lane env.Lane, delay time.Duration) (release func()) {
+	applied := n.brakes.apply(lane, delay)
+	return func() { n.brakes.release(applied) }
+}
+
+// HeldUpSince reports whether a fault has paused or slowed the node at any time since t.
+func (n *Node) HeldUpSince(t time.Time) bool { return n.brakes.appliedSince(t) }
 
 // driftMargin keeps the readings of a slow monotonic clock positive.
 const driftMargin = time.Hour

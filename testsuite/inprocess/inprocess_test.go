@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"io"
 	"log"
 	"os"
+	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,12 +19,14 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/internal/testsize"
+	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/sim/workload/canaries"
 )
@@ -43,26 +47,31 @@ func smallPlan(faults ...plan.Fault) *plan.Plan {
 }
 
 // executeWith runs a plan on a calm network. prepare may be nil.
-func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Result {
+func executeWith(t *testing.T, p *plan.Plan, prepare func(*inprocess.Run) *inprocess.Activity) *inprocess.Result {
 	if race.Enabled {
 		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead: make test-full")
 	}
-	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare, Part: subprocess.OnlyChaos})
+	activities := activity.All()
+	if prepare != nil {
+		activities = append(activities, inprocess.NamedActivity{Name: "activity", New: prepare})
+	}
+	variant := &inprocess.Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}
+	return inprocess.Execute(t, p, inprocess.Options{Variant: variant, Activities: activities})
 }
 
-func configure(change func(*Node, *server.Config)) func(*Run) *Activity {
-	return func(r *Run) *Activity {
+func configure(change func(*inprocess.Node, *server.Config)) func(*inprocess.Run) *inprocess.Activity {
+	return func(r *inprocess.Run) *inprocess.Activity {
 		r.Cluster.Configure = append(r.Cluster.Configure, change)
 		return nil
 	}
 }
 
-func requireOutcome(t *testing.T, want verdict.Outcome, res *Result) {
+func requireOutcome(t *testing.T, want verdict.Outcome, res *inprocess.Result) {
 	t.Helper()
 	require.Equal(t, want, res.Verdict.Outcome, "%v\n%s", res.Verdict.Reasons, res.Log)
 }
 
-func requireViolation(t *testing.T, oracle string, res *Result) {
+func requireViolation(t *testing.T, oracle string, res *inprocess.Result) {
 	t.Helper()
 	require.NotEmpty(t, res.Verdict.Violations, res.Log)
 	require.Equal(t, oracle, res.Verdict.Violations[0].Oracle, res.Verdict.Violations[0].Message)
@@ -73,7 +82,7 @@ func requireViolation(t *testing.T, oracle string, res *Result) {
 func TestEachFaultTakesEffect(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	for i, kind := range plan.Kinds() {
-		if !supported(kind) || i%3 != 0 && !testsize.AtLeast(testsize.Long) {
+		if !inprocess.Supports(kind) || i%3 != 0 && !testsize.AtLeast(testsize.Long) {
 			continue
 		}
 		t.Run(kind.Name, func(t *testing.T) {
@@ -136,6 +145,10 @@ func TestAFaultHitsANodeThatReceivesASnapshot(t *testing.T) {
 	require.Contains(t, res.Log, "FAULT 2: "+p.Faults[1].Describe(3))
 }
 
+func isLog(name string) bool {
+	return strings.HasPrefix(name, path.Join(inprocess.DataDir, datadir.WALDir))
+}
+
 // unsyncedFS is a file system whose files ignore SyncData, with which the log commits.
 type unsyncedFS struct{ env.FS }
 
@@ -151,7 +164,7 @@ func (f unsyncedFS) OpenReadWrite(name string) (env.File, error) {
 
 func unsynced(name string) func(env.File, error) (env.File, error) {
 	return func(f env.File, err error) (env.File, error) {
-		if err == nil && inLog(name) {
+		if err == nil && isLog(name) {
 			f = unsyncedFile{f}
 		}
 		return f, err
@@ -164,7 +177,7 @@ func TestALogThatIsNotSyncedIsFoundByAPowerLoss(t *testing.T) {
 	if bubble.Delegate(t) {
 		return
 	}
-	neverSync := configure(func(_ *Node, cfg *server.Config) {
+	neverSync := configure(func(_ *inprocess.Node, cfg *server.Config) {
 		// After a flush of the engine, the nodes would notice the loss themselves, and stop serving.
 		cfg.FS, cfg.Tuning.MemTableBytes = unsyncedFS{cfg.FS}, 8<<20
 	})
@@ -184,18 +197,18 @@ func TestMisbehavingNodesAreViolations(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	for name, c := range map[string]struct {
 		oracle  string
-		prepare func(*Run) *Activity
+		prepare func(*inprocess.Run) *inprocess.Activity
 	}{
-		"panic": {OracleCrash, configure(func(_ *Node, cfg *server.Config) {
+		"panic": {inprocess.OracleCrash, configure(func(_ *inprocess.Node, cfg *server.Config) {
 			cfg.Tuning.Node = func(_ *node.Config, deps *node.Deps) { deps.Host = panickingHost{deps.Host} }
 		})},
-		"no start":  {OracleNodeFailure, configure(func(_ *Node, cfg *server.Config) { cfg.New = false })},
-		"open file": {OracleShutdown, configure(func(_ *Node, cfg *server.Config) { _, _ = cfg.FS.Create("forgotten") })},
-		"goroutine": {OracleShutdown, configure(func(*Node, *server.Config) { go func() { select {} }() })},
-		"failure": {OracleNodeFailure, func(r *Run) *Activity {
-			return &Activity{Attack: func(context.Context) {
+		"no start":  {inprocess.OracleNodeFailure, configure(func(_ *inprocess.Node, cfg *server.Config) { cfg.New = false })},
+		"open file": {inprocess.OracleShutdown, configure(func(_ *inprocess.Node, cfg *server.Config) { _, _ = cfg.FS.Create("forgotten") })},
+		"goroutine": {inprocess.OracleShutdown, configure(func(*inprocess.Node, *server.Config) { go func() { select {} }() })},
+		"failure": {inprocess.OracleNodeFailure, func(r *inprocess.Run) *inprocess.Activity {
+			return &inprocess.Activity{Attack: func(context.Context) {
 				r.Cluster.Node(1).Disk.AddHook(func(op memfs.Op, name string) error {
-					if op == memfs.OpSync && inLog(name) {
+					if op == memfs.OpSync && isLog(name) {
 						return os.ErrInvalid
 					}
 					return nil
@@ -216,12 +229,12 @@ func TestMisbehavingNodesAreViolations(t *testing.T) {
 func TestADeadlockIsAViolation(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
-	res := executeWith(t, smallPlan(), func(*Run) *Activity {
+	res := executeWith(t, smallPlan(), func(*inprocess.Run) *inprocess.Activity {
 		var mu sync.Mutex
 		mu.Lock()
-		return &Activity{Attack: func(context.Context) { mu.Lock() }}
+		return &inprocess.Activity{Attack: func(context.Context) { mu.Lock() }}
 	})
-	requireViolation(t, OracleDeadlock, res)
+	requireViolation(t, inprocess.OracleDeadlock, res)
 	require.Contains(t, res.Verdict.Violations[0].Message, "TestADeadlockIsAViolation")
 }
 
@@ -230,7 +243,7 @@ func TestARunThatALibraryFreezesIsRepeated(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	t.Parallel()
 	var attempts atomic.Int64
-	res := executeWith(t, smallPlan(), func(*Run) *Activity {
+	res := executeWith(t, smallPlan(), func(*inprocess.Run) *inprocess.Activity {
 		if attempts.Add(1) > 1 {
 			return nil
 		}
@@ -259,11 +272,11 @@ func TestAClusterThatDoesNotRecoverViolatesLiveness(t *testing.T) {
 func TestDrawnPlansAreFairAndFullySupported(t *testing.T) {
 	sharded := 0
 	for seed := range uint64(50) {
-		p := Draw(seed)
+		p := inprocess.Draw(seed)
 		require.Equal(t, seed, p.Seed)
 		require.NoError(t, p.Fair())
 		for _, f := range p.Faults {
-			require.True(t, supported(f.Kind), f.Kind)
+			require.True(t, inprocess.Supports(f.Kind), f.Kind)
 		}
 		if p.Sharded() {
 			sharded++

@@ -35,9 +35,6 @@ func (j *journal) add(text string) {
 	}
 }
 
-// has reports whether one of the newest lines contains a text.
-func (j *journal) has(text string) bool { return strings.Contains(j.String(), text) }
-
 func (j *journal) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()

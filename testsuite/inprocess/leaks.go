@@ -1,11 +1,9 @@
 package inprocess
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"path"
 	"runtime"
 	"slices"
@@ -15,11 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/semaphore"
-	"github.com/holdfastdb/holdfast/internal/sleep"
-	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // OracleLeaks requires that a node releases the memory that it has charged to clients and peers,
@@ -31,90 +25,25 @@ const OracleLeaks = "leaks"
 // that end only with a timeout, and for requests that wait for theirs.
 const leakBound = time.Minute
 
-func newLeakCheck(r *Run) *Activity {
-	if r.Plan.Has(plan.HangDisk) { // its requests stay in flight
-		return nil
-	}
-	return &Activity{Finale: func(ctx context.Context) error {
-		if s := r.Stream("leaks"); s.IntN(2) == 0 {
-			abandonResponses(ctx, r, s)
-		}
-		h := newProber(r)
-		ctx = context.WithoutCancel(ctx) // its deadline may be earlier than leakBound
-		if s := r.Stream("abandoned calls"); s.IntN(2) == 0 {
-			abandonCalls(ctx, r, s, func(n *Node) { awaitRelease(ctx, h, n) })
-		}
-		r.Cluster.Each(func(n *Node) { awaitRelease(ctx, h, n) })
-		return nil
-	}}
-}
-
-// abandonResponses lets a client ask for more data than a connection buffers, over gRPC and Redis,
-// and vanish without reading it. It gives up at any error, since other checks cover those.
-func abandonResponses(ctx context.Context, r *Run, s *rand.Rand) {
-	const key, reads, valueBytes = "abandoned", 256, 2 << 10
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	machine := r.Cluster.NewClient(secure.Operator, "abandoning")
-	c, err := dialUnlimited(ctx, machine)
-	if err != nil {
-		return
-	}
-	defer c.Close()
-	put, err := c.Put(ctx, []byte(key), make([]byte, valueBytes))
-	if err != nil {
-		return
-	}
-	n := r.Cluster.Node(int(put.Node))
-	conn, err := machine.DialGRPC(n)
-	if err != nil {
-		return
-	}
-	defer conn.Close()
-	redis, err := machine.Dial(ctx, n.RedisAddress())
-	if err != nil {
-		return
-	}
-	defer redis.Close()
-	stream, err := kvpb.NewKVClient(conn).Stream(ctx)
-	if err != nil {
-		return
-	}
-	batch := new(kvpb.RequestBatch)
-	for id := range uint64(reads) {
-		batch.Requests = append(batch.Requests, &kvpb.Request{
-			Id: id + 1, Kind: kvpb.RequestKind_READ, Partition: put.Partition, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte(key)}},
-		})
-	}
-	if _, err = redis.Write(bytes.Repeat([]byte("GET "+key+"\r\n"), reads)); err != nil || stream.Send(batch) != nil {
-		return
-	}
-	sleep.For(ctx, calmLink.Delay/2) // the requests are on their way, and no response is
-	machine.Net.SetPaused(true)
-	sleep.For(ctx, plan.Between(s, time.Millisecond, 100*time.Millisecond))
-	plan.Pick(s, machine.Net.Kill, machine.Net.Kill, machine.Net.PowerOff)()
-	r.Count("clients that abandoned their responses", 1)
-}
-
-// awaitRelease waits until a node whose clients are closed or idle holds nothing for them. Its own
+// AwaitRelease waits until a node whose clients are closed or idle holds nothing for them. Its own
 // clients are idle between their keep-alives.
-func awaitRelease(ctx context.Context, h prober, n *Node) {
+func AwaitRelease(ctx context.Context, h Prober, n *Node) {
 	deadline := time.Now().Add(leakBound)
 	for pause := time.Millisecond; n.Server() != nil; pause = min(2*pause, 5*time.Second) {
-		_, _, body, err := h.get(ctx, n, "/metrics")
+		_, _, body, err := h.Get(ctx, n, "/metrics")
 		if err != nil {
 			return // the node has stopped
 		}
-		_, gauges, err := parseMetrics(body)
+		_, gauges, err := ParseMetrics(body)
 		if err == nil {
 			err = heldMemory(gauges)
 		}
 		switch {
 		case err == nil:
-			n.cluster.run.Count("nodes that released all memory", 1)
+			n.Cluster.Run.Count("nodes that released all memory", 1)
 			return
 		case time.Now().After(deadline):
-			n.violate(OracleLeaks, "memory", "has had no calls for %v, but %v", leakBound, err)
+			n.Violate(OracleLeaks, "memory", "has had no calls for %v, but %v", leakBound, err)
 			return
 		}
 		time.Sleep(pause)

@@ -50,7 +50,7 @@ func newLogCheck(r *Run) *Activity {
 	c := &logCheck{run: r, entries: map[entryID]uint64{}, durable: map[replicaID]durableState{}}
 	r.logs = clients.NewLogs(cluster.NodeLimits(r.Plan).Limits)
 	r.Require(model.CounterCommands, "the sequential model checks the logs")
-	r.Cluster.observe = func(p *process) node.Observer { return &logObserver{logCheck: c, process: p} }
+	r.Cluster.observe = func(p *Process) node.Observer { return &logObserver{logCheck: c, process: p} }
 	return &Activity{Monitor: func(ctx context.Context) {
 		<-ctx.Done()
 		c.mu.Lock()
@@ -63,7 +63,7 @@ func newLogCheck(r *Run) *Activity {
 // logObserver implements node.Observer for a process, and raft.Observer for one of its replicas.
 type logObserver struct {
 	*logCheck
-	process *process
+	process *Process
 	replica replicaID
 }
 
@@ -114,7 +114,7 @@ func (o *logObserver) Written(group raft.GroupID, id raft.ReplicaID, p *raft.Per
 		}
 		at, sum := entryID{group, e.Index, e.Term}, xxhash.Sum64(e.Data)
 		if first, known := o.entries[at]; known && first != sum {
-			o.process.node.violate(oracle.OracleLogMatching, "entry", "has written entry %d of term %d in group %d with other content than an earlier write", e.Index, e.Term, group)
+			o.process.node.Violate(oracle.OracleLogMatching, "entry", "has written entry %d of term %d in group %d with other content than an earlier write", e.Index, e.Term, group)
 		}
 		o.entries[at] = sum
 	}
@@ -131,17 +131,17 @@ func (o *logObserver) Observe(e raft.Event) {
 	d, known := o.durable[o.replica]
 	over := o.over
 	o.mu.Unlock()
-	if !known || over || n.isDamaged() || o.process.alive.Err() != nil {
+	if !known || over || n.IsDamaged() || o.process.alive.Err() != nil {
 		return
 	}
 	o.run.Count("recoveries checked", 1)
 	switch got, group := e.Restored.HardState, o.replica.group; {
 	case got.Term < d.Term:
-		n.violate(oracle.OracleRecovery, "term", "restarts in term %d of group %d, but term %d was durable", got.Term, group, d.Term)
+		n.Violate(oracle.OracleRecovery, "term", "restarts in term %d of group %d, but term %d was durable", got.Term, group, d.Term)
 	case got.Term > d.Term:
 	case d.Vote != 0 && got.Vote != d.Vote:
-		n.violate(oracle.OracleRecovery, "vote", "has lost its vote for %d in term %d of group %d", d.Vote, d.Term, group)
+		n.Violate(oracle.OracleRecovery, "vote", "has lost its vote for %d in term %d of group %d", d.Vote, d.Term, group)
 	case e.Restored.LastIndex < d.last:
-		n.violate(oracle.OracleRecovery, "entries", "restarts with %d entries in group %d, but %d were durable", e.Restored.LastIndex, group, d.last)
+		n.Violate(oracle.OracleRecovery, "entries", "restarts with %d entries in group %d, but %d were durable", e.Restored.LastIndex, group, d.last)
 	}
 }

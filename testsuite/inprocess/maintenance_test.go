@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 )
 
 // maintenanceTasks are what an operator may have to do while a cluster is overloaded.
@@ -46,7 +47,7 @@ func (l *loadTrial) maintain(task string, percent int) error {
 }
 
 // dialForBackups returns a client with the timeout of the commands backup and restore.
-func dialForBackups(ctx context.Context, operator *Client) (*client.Client, error) {
+func dialForBackups(ctx context.Context, operator *inprocess.Client) (*client.Client, error) {
 	cfg := operator.Config()
 	cfg.RequestTimeout = time.Minute
 	return client.Dial(ctx, cfg)
@@ -107,9 +108,9 @@ func (l *loadTrial) join(ctx context.Context) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	o := newOperator(l.run)
-	defer o.close()
-	joined := o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	o := inprocess.NewOperator(l.run)
+	defer o.Close()
+	joined := o.Insist(ctx, func(ctx context.Context, _ *inprocess.Node, c kvpb.ClusterClient) bool {
 		var votes uint32
 		for _, g := range n.Status().GetGroups() {
 			if g.Group <= uint64(l.partitions) && slices.Contains(g.Voters, uint64(n.Number)) {
@@ -122,7 +123,7 @@ func (l *loadTrial) join(ctx context.Context) error {
 		})
 	})
 	if !joined {
-		return fmt.Errorf("%v has not got its replicas:\n%s", n, describe(l.run.Cluster))
+		return fmt.Errorf("%v has not got its replicas:\n%s", n, l.run.Cluster.Describe())
 	}
 	return nil
 }

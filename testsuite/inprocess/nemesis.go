@@ -18,7 +18,8 @@ import (
 // fault, waits for its end, and undoes it.
 var injectors = []map[plan.FaultKind]func(*fault){processFaults, networkFaults, diskFaults, changes}
 
-func supported(kind plan.FaultKind) bool {
+// Supports reports whether Execute can inject a kind of fault.
+func Supports(kind plan.FaultKind) bool {
 	return slices.ContainsFunc(injectors, func(table map[plan.FaultKind]func(*fault)) bool { return table[kind] != nil })
 }
 
@@ -26,7 +27,7 @@ func supported(kind plan.FaultKind) bool {
 type nemesis struct {
 	*Run
 	links     *links
-	operator  *operator
+	operator  *Operator
 	workloads *clients.Run
 	healed    atomic.Bool
 	// joined has the spare nodes of a sharded cluster that were started.

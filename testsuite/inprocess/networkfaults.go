@@ -42,9 +42,9 @@ func newLinks(r *Run) *links {
 	return l
 }
 
-// calmLink is the link of operators, and of everybody after healing. It takes some time, so that a
+// CalmLink is the link of operators, and of everybody after healing. It takes some time, so that a
 // loop of requests cannot keep virtual time from advancing.
-var calmLink = memnet.Link{Delay: 100 * time.Microsecond, Jitter: 100 * time.Microsecond}
+var CalmLink = memnet.Link{Delay: 100 * time.Microsecond, Jitter: 100 * time.Microsecond}
 
 // update changes the state, and passes a copy of it to the network.
 func (l *links) update(change func()) {
@@ -54,7 +54,7 @@ func (l *links) update(change func()) {
 	r, healed, rules := l.run, l.healed, slices.Collect(maps.Keys(l.rules))
 	breaks, n := map[netip.Addr]float64{}, r.Plan.Network
 	for _, node := range r.Cluster.Nodes {
-		breaks[node.ip] = n.Loss
+		breaks[node.IP] = n.Loss
 	}
 	for _, client := range r.Clients {
 		breaks[client.ip] = max(n.Loss, r.Variant.ClientBreaks)
@@ -63,7 +63,7 @@ func (l *links) update(change func()) {
 		from, attacksFrom := breaks[route.From]
 		to, attacksTo := breaks[route.To]
 		if healed || !attacksFrom || !attacksTo {
-			return calmLink
+			return CalmLink
 		}
 		link := memnet.Link{
 			Delay: max(n.DelayBase, time.Microsecond), Jitter: n.DelayJitter, Tail: n.Tail, TailMax: n.TailMax,
@@ -97,14 +97,14 @@ func (f *fault) address(id env.NodeID) netip.Addr {
 	if id > netsim.FirstClient {
 		return f.Clients[id-netsim.FirstClient-1].ip
 	}
-	return f.Cluster.Node(int(id)).ip
+	return f.Cluster.Node(int(id)).IP
 }
 
 // routesFrom returns the routes from a node to all other nodes.
 func (f *fault) routesFrom(n *Node) (routes []memnet.Route) {
 	for _, other := range f.Cluster.Nodes {
 		if other != n {
-			routes = append(routes, memnet.Route{From: n.ip, To: other.ip})
+			routes = append(routes, memnet.Route{From: n.IP, To: other.IP})
 		}
 	}
 	return routes
@@ -166,3 +166,21 @@ func rankLinks(f *fault) {
 	}}, f.Wait)
 	f.AddEffects(after.Writes - before.Writes)
 }
+
+// Block blocks the selected links between the nodes of a healed cluster.
+func (r *Run) Block(rejects bool, selected func(from, to *Node) bool) {
+	blocked := map[memnet.Route]bool{}
+	for _, from := range r.Cluster.Nodes {
+		for _, to := range r.Cluster.Nodes {
+			blocked[memnet.Route{From: from.IP, To: to.IP}] = from != to && selected(from, to)
+		}
+	}
+	r.Net.SetLinks(func(route memnet.Route) memnet.Link {
+		link := CalmLink
+		link.Blocked, link.Rejects = blocked[route], blocked[route] && rejects
+		return link
+	})
+}
+
+// Unblock undoes Block.
+func (r *Run) Unblock() { r.Net.SetLinks(func(memnet.Route) memnet.Link { return CalmLink }) }

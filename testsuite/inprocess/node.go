@@ -28,25 +28,26 @@ const DataDir = "data"
 type Node struct {
 	Number int
 	// Disk survives the processes. While the node is down, Disk.Mount gives access to its files.
-	Disk *memfs.Disk
+	Disk    *memfs.Disk
+	Cluster *Cluster
+	// IP may be changed only before the first start.
+	IP netip.Addr
 
-	cluster *Cluster
-	ip      netip.Addr
-	clock   clock
-	brakes  brakes
+	clock  clock
+	brakes brakes
 	// moves counts the changes of the address for gRPC, each of which takes the next port.
 	moves atomic.Uint32
 
 	mu      sync.Mutex
-	process *process
+	process *Process
 	// hasRun is set once a start has succeeded, and wiped from a wipe until the next such start.
 	hasRun, wiped bool
 	// damaged is set once the disk has lost durable data. old selects the first feature level.
 	damaged, old bool
 }
 
-// process is one run of a server. One goroutine, in run, starts and stops it.
-type process struct {
+// Process is one run of a server. One goroutine, in run, starts and stops it.
+type Process struct {
 	node  *Node
 	net   *memnet.Process
 	mount *memfs.Mount
@@ -66,16 +67,33 @@ type process struct {
 
 // Address returns the address for gRPC clients and peers.
 func (n *Node) Address() string {
-	return netip.AddrPortFrom(n.ip, grpcPort+uint16(n.moves.Load())).String()
+	return netip.AddrPortFrom(n.IP, grpcPort+uint16(n.moves.Load())).String()
 }
 
 // RedisAddress returns the address for Redis clients.
-func (n *Node) RedisAddress() string { return netip.AddrPortFrom(n.ip, redisPort).String() }
+func (n *Node) RedisAddress() string { return netip.AddrPortFrom(n.IP, redisPort).String() }
 
 // HTTPAddress returns the address of the metrics and the probes.
-func (n *Node) HTTPAddress() string { return netip.AddrPortFrom(n.ip, httpPort).String() }
+func (n *Node) HTTPAddress() string { return netip.AddrPortFrom(n.IP, httpPort).String() }
 
-func (n *Node) current() *process {
+// Move gives the node a new address for gRPC, from its next start on.
+func (n *Node) Move() { n.moves.Add(1) }
+
+// HasRun reports whether a start of the node has succeeded.
+func (n *Node) HasRun() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.hasRun
+}
+
+// TakeDisk gives a node that has never started the disk of one that is down.
+func (n *Node) TakeDisk(from *Node) {
+	n.Disk = from.Disk
+	n.hasRun = true
+}
+
+// Process returns the node's process, or nil while it is down.
+func (n *Node) Process() *Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process
@@ -83,7 +101,7 @@ func (n *Node) current() *process {
 
 // Server returns the running server, or nil while the node is down or starting.
 func (n *Node) Server() *server.Server {
-	if p := n.current(); p != nil {
+	if p := n.Process(); p != nil {
 		return p.server.Load()
 	}
 	return nil
@@ -111,18 +129,18 @@ func (n *Node) Status() *kvpb.NodeStatus {
 // Start starts the node unless it runs, and returns the error of server.Start. It first waits for a
 // process that is stopping. An error that no fault explains is also reported as a violation.
 func (n *Node) Start() error {
-	if p := n.current(); p != nil && p.stopping.Err() != nil {
+	if p := n.Process(); p != nil && p.stopping.Err() != nil {
 		p.awaitStop()
 	}
 	n.mu.Lock()
 	p := n.process
 	if p == nil {
-		p = &process{node: n, net: n.cluster.run.Net.Start(n.ip), mount: n.Disk.Mount(), started: make(chan struct{})}
+		p = &Process{node: n, net: n.Cluster.Run.Net.Start(n.IP), mount: n.Disk.Mount(), started: make(chan struct{})}
 		p.alive, p.end = context.WithCancel(context.Background())
 		p.stopping, p.stop = context.WithCancel(p.alive)
 		n.process = p
 		n.event(events.Up, "")
-		n.cluster.run.processes.Add(1)
+		n.Cluster.Run.processes.Add(1)
 		go p.run()
 	}
 	n.mu.Unlock()
@@ -144,7 +162,7 @@ const stopTimeout = 30 * time.Second
 
 // Stop stops the node gracefully, as SIGTERM does, and reports whether it was running.
 func (n *Node) Stop() bool {
-	p := n.current()
+	p := n.Process()
 	if p != nil {
 		p.stop()
 		p.awaitStop()
@@ -152,17 +170,17 @@ func (n *Node) Stop() bool {
 	return p != nil
 }
 
-func (p *process) awaitStop() {
+func (p *Process) awaitStop() {
 	if n := p.node; sleep.For(p.alive, stopTimeout) {
 		if !n.brakes.applied() {
-			n.violate(OracleShutdown, "hangs", "did not stop within %v", stopTimeout)
+			n.Violate(OracleShutdown, "hangs", "did not stop within %v", stopTimeout)
 		}
 		n.crash(p, "killed", false)
 	}
 }
 
 // Kill ends the process as SIGKILL does, and reports whether there was one.
-func (n *Node) Kill() bool { return n.crash(n.current(), "killed", false) }
+func (n *Node) Kill() bool { return n.crash(n.Process(), "killed", false) }
 
 // PowerLoss is like Kill, but the machine also loses unsynced data, and goes silent.
 func (n *Node) PowerLoss() bool {
@@ -186,13 +204,13 @@ func (n *Node) Wipe() bool {
 }
 
 // crash ends p if it is the current process (INP-1). It does not wait, so disk hooks may call it.
-func (n *Node) crash(p *process, how string, powerLoss bool) bool {
+func (n *Node) crash(p *Process, how string, powerLoss bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.crashLocked(p, how, powerLoss)
 }
 
-func (n *Node) crashLocked(p *process, how string, powerLoss bool) bool {
+func (n *Node) crashLocked(p *Process, how string, powerLoss bool) bool {
 	if p == nil || p != n.process {
 		return false
 	}
@@ -210,9 +228,9 @@ func (n *Node) crashLocked(p *process, how string, powerLoss bool) bool {
 }
 
 // run does what the main function of `holdfast server` does.
-func (p *process) run() {
+func (p *Process) run() {
 	n := p.node
-	defer n.cluster.run.processes.Add(-1)
+	defer n.Cluster.Run.processes.Add(-1)
 	defer func() {
 		if value := recover(); value != nil {
 			p.panicked(value)
@@ -221,9 +239,9 @@ func (p *process) run() {
 	s, err := p.start()
 	if err != nil {
 		if !p.diskFailed.Load() && p.alive.Err() == nil {
-			n.violate(OracleNodeFailure, "start", "does not start: %v", err)
+			n.Violate(OracleNodeFailure, "start", "does not start: %v", err)
 		}
-		n.cluster.run.Logf("%v does not start: %v", n, err)
+		n.Cluster.Run.Logf("%v does not start: %v", n, err)
 		p.startErr = err
 	}
 	p.server.Store(s)
@@ -233,12 +251,12 @@ func (p *process) run() {
 	}
 	n.crash(p, "exited", false)
 	if held := p.mount.Held(); held != 0 {
-		n.violate(OracleShutdown, "open-files", "left %d files or locks open", held)
+		n.Violate(OracleShutdown, "open-files", "left %d files or locks open", held)
 	}
 }
 
 // start starts the server. If the old program rejects the data, the current one is installed.
-func (p *process) start() (*server.Server, error) {
+func (p *Process) start() (*server.Server, error) {
 	n := p.node
 	cfg := p.config()
 	s, err := server.Start(cfg)
@@ -255,7 +273,7 @@ func (p *process) start() (*server.Server, error) {
 }
 
 // serve waits until the server must end, and ends it.
-func (p *process) serve(s *server.Server) {
+func (p *Process) serve(s *server.Server) {
 	n := p.node
 	var failure error
 	select {
@@ -270,25 +288,28 @@ func (p *process) serve(s *server.Server) {
 	if failure != nil {
 		n.event(events.Stopped, failure.Error())
 		if !p.mayFail() {
-			n.violate(OracleNodeFailure, "without-cause", "stopped serving without cause: %v", failure)
+			n.Violate(OracleNodeFailure, "without-cause", "stopped serving without cause: %v", failure)
 		}
 	}
 	if err := s.Stop(context.Background()); err != nil && !p.mayFail() {
-		n.violate(OracleShutdown, "error", "did not stop cleanly: %v", err)
+		n.Violate(OracleShutdown, "error", "did not stop cleanly: %v", err)
 	}
 }
 
 // mayFail reports whether a fault explains a failure of the process.
-func (p *process) mayFail() bool {
+func (p *Process) mayFail() bool {
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()
 	return p.node.damaged || p.diskFailed.Load() || p.alive.Err() != nil
 }
 
+// MustServe reports whether the process has neither been asked to stop, nor a cause to fail.
+func (p *Process) MustServe() bool { return p.stopping.Err() == nil && !p.mayFail() }
+
 // panicked must be called on the goroutine that panics.
-func (p *process) panicked(value any) {
+func (p *Process) panicked(value any) {
 	if p.alive.Err() == nil {
-		p.node.violate(OracleCrash, "panic", "panicked: %v\n%s", value, debug.Stack())
+		p.node.Violate(OracleCrash, "panic", "panicked: %v\n%s", value, debug.Stack())
 	}
 	p.node.crash(p, "panic", false)
 }
@@ -301,14 +322,15 @@ func (n *Node) install(old bool) (changed bool) {
 	return changed
 }
 
-func (n *Node) violate(oracle, aspect, format string, args ...any) {
-	n.cluster.run.Report(verdict.Violationf(oracle, aspect, "%v %s", n, fmt.Sprintf(format, args...)).On(0, uint64(n.Number)))
+// Violate reports a violation by this node.
+func (n *Node) Violate(oracle, aspect, format string, args ...any) {
+	n.Cluster.Run.Report(verdict.Violationf(oracle, aspect, "%v %s", n, fmt.Sprintf(format, args...)).On(0, uint64(n.Number)))
 }
 
 func (n *Node) event(kind events.Kind, name string) {
-	r := n.cluster.run
+	r := n.Cluster.Run
 	r.Logf("%v: %s %s", n, kind, name)
-	if n.cluster.Name == ClusterName {
+	if n.Cluster.Name == ClusterName {
 		r.event(events.Event{Kind: kind, Node: n.Number, Name: name})
 	}
 }

@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"context"

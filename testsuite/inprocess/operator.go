@@ -38,28 +38,29 @@ var changes = map[plan.FaultKind]func(*fault){
 	},
 }
 
-// operator calls the Cluster service from the run's operator machine.
-type operator struct {
+// Operator calls the Cluster service from the run's operator machine.
+type Operator struct {
 	run *Run
 
 	mu    sync.Mutex
 	conns map[*Node]*grpc.ClientConn
 }
 
-func newOperator(r *Run) *operator {
-	return &operator{run: r, conns: map[*Node]*grpc.ClientConn{}}
+// NewOperator returns an operator, which the caller must close.
+func NewOperator(r *Run) *Operator {
+	return &Operator{run: r, conns: map[*Node]*grpc.ClientConn{}}
 }
 
-// insist calls try for the current leader until it returns true or ctx ends, and reports which
+// Insist calls try for the current leader until it returns true or ctx ends, and reports which
 // happened.
-func (o *operator) insist(ctx context.Context, try func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool) bool {
+func (o *Operator) Insist(ctx context.Context, try func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool) bool {
 	c, timeout := o.run.Cluster, o.run.Plan.Settings.ElectionTimeout
 	for ok := ctx.Err() == nil; ok; ok = sleep.For(ctx, timeout/4) {
 		leader := c.FirstLeader()
 		if leader == nil {
 			continue
 		}
-		conn, err := o.connect(leader)
+		conn, err := o.Connect(leader)
 		if err != nil {
 			o.run.Undecided("the operator cannot connect to %v: %v", leader, err)
 			return false
@@ -74,7 +75,8 @@ func (o *operator) insist(ctx context.Context, try func(ctx context.Context, lea
 	return false
 }
 
-func (o *operator) connect(n *Node) (conn *grpc.ClientConn, err error) {
+// Connect returns the operator's connection to a node.
+func (o *Operator) Connect(n *Node) (conn *grpc.ClientConn, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	conn = o.conns[n]
@@ -86,8 +88,8 @@ func (o *operator) connect(n *Node) (conn *grpc.ClientConn, err error) {
 	return conn, err
 }
 
-// close must not be called while a request is in progress.
-func (o *operator) close() {
+// Close must not be called while a request is in progress.
+func (o *Operator) Close() {
 	for _, conn := range o.conns {
 		_ = conn.Close() // it fails only if it is closed already
 	}
@@ -108,7 +110,7 @@ func (f *fault) step(s plan.Step) bool {
 		return f.transfer(s.Node)
 	}
 	begun := false
-	done := f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	done := f.operator.Insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		req := f.request(s)
 		begun = begun || req != nil && f.BeginStep(s)
 		if !begun || req == nil {
@@ -137,7 +139,7 @@ func (f *fault) request(s plan.Step) *kvpb.ChangeMembersRequest {
 }
 
 func (f *fault) transfer(to int) bool {
-	return f.operator.insist(f.Attack, func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool {
+	return f.operator.Insist(f.Attack, func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool {
 		req := new(kvpb.TransferLeaderRequest)
 		if to != leader.Number && f.Members().Voter[to] {
 			req.ToNode = uint64(to)
@@ -150,7 +152,7 @@ func (f *fault) transfer(to int) bool {
 // manage requests a change of the target in a sharded cluster.
 func (f *fault) manage(req *kvpb.ManageNodeRequest) {
 	req.Node = uint64(f.Target)
-	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	f.Hit(f.operator.Insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		resp, err := c.ManageNode(ctx, req)
 		return err == nil && resp.Code == kvpb.Code_OK
 	}))
@@ -158,7 +160,7 @@ func (f *fault) manage(req *kvpb.ManageNodeRequest) {
 
 // setReplicas requests a number of replicas, based on the driver's current table.
 func setReplicas(f *fault) {
-	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	f.Hit(f.operator.Insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		table, err := c.Placement(ctx, &kvpb.PlacementRequest{})
 		if err != nil {
 			return false
@@ -172,7 +174,7 @@ func setReplicas(f *fault) {
 func join(f *fault) {
 	f.joined.Store(f.node, true)
 	f.revive(f.node)
-	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	f.Hit(f.operator.Insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		resp, err := c.Placement(ctx, &kvpb.PlacementRequest{})
 		return err == nil && slices.ContainsFunc(resp.Nodes, func(n *kvpb.PlacedNode) bool { return n.Node == uint64(f.Target) })
 	}))

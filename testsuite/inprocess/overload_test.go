@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/bubble"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -45,7 +46,7 @@ func TestHangingManifestsDelayNoWrites(t *testing.T) {
 		l := drawLoadTrial(seed, "manifest", "Go")
 		l.disturb = (*loadTrial).hangManifests
 		if seed%2 == 1 {
-			l.reserve = diskReserve // The log is then compacted, and the engine flushed, all the time.
+			l.reserve = inprocess.DiskReserve // The log is then compacted, and the engine flushed, all the time.
 		}
 		t.Run(fmt.Sprint(seed), l.requirePass)
 	}
@@ -63,7 +64,7 @@ func TestBackupsOfSlowClusters(t *testing.T) {
 				l.partitions = 8
 				l.interruptedBackup = true
 				if part == "disks" && seed%2 == 1 {
-					l.reserve = diskReserve
+					l.reserve = inprocess.DiskReserve
 				}
 				l.requirePass(t)
 			})
@@ -154,9 +155,9 @@ type loadTrial struct {
 	// interruptedBackup precedes each backup with one that has paused only one partition.
 	interruptedBackup bool
 
-	run *Run
+	run *inprocess.Run
 	// leader leads a partition that gets calls, when the trial begins.
-	leader *Node
+	leader *inprocess.Node
 }
 
 func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
@@ -192,7 +193,7 @@ func drawLoadTrial(seed uint64, disturbance, front string) *loadTrial {
 	if disturbance == "burst" {
 		l.timeoutSeconds *= 3
 	}
-	l.reserve = roomyDisk / 4 // the default
+	l.reserve = inprocess.RoomyDisk / 4 // the default
 	l.keys = 16
 	l.timeout = time.Duration(l.timeoutSeconds) * time.Second
 	return l
@@ -233,17 +234,17 @@ func (l *loadTrial) plan() *plan.Plan {
 	return p
 }
 
-func (l *loadTrial) prepare(r *Run) *Activity {
+func (l *loadTrial) prepare(r *inprocess.Run) *inprocess.Activity {
 	l.run = r
-	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, cfg *server.Config) {
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *inprocess.Node, cfg *server.Config) {
 		cfg.Etcd = append(cfg.Etcd, server.Keyspace{Name: loadedKeyspace, Address: loadedKeyspaceAddress(n)})
 		cfg.RedisTimeout = l.timeout
-		n.Disk.ReportUsage(roomyDisk, roomyDisk)
+		n.Disk.ReportUsage(inprocess.RoomyDisk, inprocess.RoomyDisk)
 		cfg.DiskReserve = l.reserve
 		cfg.Tuning.MemTableBytes = 4 << 20
 	})
 	// Healing waits for the trial, which begins when the plan's own attack is over.
-	return &Activity{Attack: func(ctx context.Context) {
+	return &inprocess.Activity{Attack: func(ctx context.Context) {
 		<-ctx.Done()
 		if err := l.execute(); err != nil {
 			r.Report(verdict.Violationf(verdict.OracleLiveness, "load", "at a capacity of one call per %v: %v", l.perCall, err))
@@ -265,7 +266,7 @@ func (l *loadTrial) execute() (err error) {
 		through = l.leader
 	}
 	for _, st := range l.run.Cluster.Statuses() {
-		if l.needsNodeWithoutReplica() && replicaOf(st, partition) == nil {
+		if l.needsNodeWithoutReplica() && inprocess.ReplicaOf(st, partition) == nil {
 			through = l.run.Cluster.Node(int(st.Node))
 		}
 	}
@@ -274,7 +275,7 @@ func (l *loadTrial) execute() (err error) {
 		return err
 	}
 	l.limitLinks(0)
-	defer unblock(l.run)
+	defer l.run.Unblock()
 	l.measure()
 	if l.reads { // the first measurement has written the keys
 		l.reading = true
@@ -303,9 +304,11 @@ func (l *loadTrial) loadedPartition(ctx context.Context) (uint64, error) {
 
 // limitLinks limits the bandwidth between the nodes, and adds to the time of their round trips.
 func (l *loadTrial) limitLinks(roundTrip time.Duration) {
-	isNode := func(ip netip.Addr) bool { return ip.As4()[2] < clientSubnet }
+	isNode := func(ip netip.Addr) bool {
+		return slices.ContainsFunc(l.run.Cluster.Nodes, func(n *inprocess.Node) bool { return n.IP == ip })
+	}
 	l.run.Net.SetLinks(func(route memnet.Route) memnet.Link {
-		link := calmLink
+		link := inprocess.CalmLink
 		if isNode(route.From) && (isNode(route.To) || l.slowClient) {
 			link.BytesPerSecond = int64(l.valuesPerSecond * l.valueBytes)
 			link.Delay += roundTrip / 2

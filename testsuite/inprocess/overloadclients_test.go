@@ -1,4 +1,4 @@
-package inprocess
+package inprocess_test
 
 import (
 	"bufio"
@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 )
 
 // loadedFrontEnd is a client that reads and writes, and holds a lease on the same connection.
@@ -28,7 +29,7 @@ type loadedFrontEnd struct {
 }
 
 // frontEndDialer returns a client of a node, which is closed when ctx ends.
-type frontEndDialer func(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error)
+type frontEndDialer func(ctx context.Context, from *inprocess.Client, n *inprocess.Node) (*loadedFrontEnd, error)
 
 var loadedFrontEnds = map[string]frontEndDialer{"Go": loadedGoClient, "Store": loadedStore, "Redis": loadedRedis, "etcd": loadedEtcd}
 
@@ -47,7 +48,7 @@ func keepRenewing(ctx context.Context, renew func() error) func() error {
 	return func() error { return context.Cause(ctx) }
 }
 
-func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd, error) {
+func loadedGoClient(ctx context.Context, from *inprocess.Client, _ *inprocess.Node) (*loadedFrontEnd, error) {
 	c, err := client.Dial(ctx, from.Config())
 	if err != nil {
 		return nil, err
@@ -68,7 +69,7 @@ func loadedGoClient(ctx context.Context, from *Client, _ *Node) (*loadedFrontEnd
 	}, err
 }
 
-func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+func loadedStore(ctx context.Context, from *inprocess.Client, n *inprocess.Node) (*loadedFrontEnd, error) {
 	conn, err := from.DialGRPC(n)
 	if err != nil {
 		return nil, err
@@ -97,9 +98,11 @@ func loadedStore(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, e
 
 const loadedKeyspace = "load"
 
-func loadedKeyspaceAddress(n *Node) string { return netip.AddrPortFrom(n.ip, etcdPort+1).String() }
+func loadedKeyspaceAddress(n *inprocess.Node) string {
+	return netip.AddrPortFrom(n.IP, inprocess.EtcdPort+1).String()
+}
 
-func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+func loadedEtcd(ctx context.Context, from *inprocess.Client, n *inprocess.Node) (*loadedFrontEnd, error) {
 	c, err := etcdtest.Dial(loadedKeyspaceAddress(n), from.Dial)
 	if err != nil {
 		return nil, err
@@ -128,7 +131,7 @@ func loadedEtcd(ctx context.Context, from *Client, n *Node) (*loadedFrontEnd, er
 }
 
 // loadedRedis has a pool of connections with one command each, and no lease.
-func loadedRedis(open context.Context, from *Client, n *Node) (*loadedFrontEnd, error) {
+func loadedRedis(open context.Context, from *inprocess.Client, n *inprocess.Node) (*loadedFrontEnd, error) {
 	idle := make(chan net.Conn, 1<<14)
 	do := func(ctx context.Context, command []byte, wantPrefix string) (err error) {
 		var conn net.Conn

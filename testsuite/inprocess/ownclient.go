@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// delayOwnClient delays some of the requests and responses between a node and its own client.
+// DelayOwnClient delays some of the requests and responses between a node and its own client.
 // Computing takes no virtual time, so without that nothing could happen between two steps of a call
 // that the node serves alone. While late is set, responses take longer than a stopping node waits.
-func delayOwnClient(most time.Duration, late *atomic.Bool) func(*client.Config) {
+func DelayOwnClient(most time.Duration, late *atomic.Bool) func(*client.Config) {
 	return func(cfg *client.Config) {
 		open := cfg.Local
 		cfg.Local = func(ctx context.Context) client.Stream { return delayedStream{open(ctx), most, late} }
@@ -43,6 +43,6 @@ func (s delayedStream) Recv() (*kvpb.ResponseBatch, error) {
 
 func (s delayedStream) pause() {
 	if rand.IntN(4) == 0 {
-		time.Sleep(upTo(s.most))
+		time.Sleep(UpTo(s.most))
 	}
 }

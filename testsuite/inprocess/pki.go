@@ -3,6 +3,7 @@ package inprocess
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -22,11 +23,30 @@ type PKI struct {
 }
 
 func newPKI(r *Run, cluster string) *PKI {
+	return &PKI{CA: NewCA(cluster), run: r, dirs: map[secure.Identity]string{}}
+}
+
+// NewCA returns a new CA for a cluster.
+func NewCA(cluster string) *secure.CA {
 	ca, _, err := secure.NewCA(cluster, time.Now())
 	if err != nil {
 		panic(fmt.Sprintf("inprocess: creating a CA: %v", err))
 	}
-	return &PKI{CA: ca, run: r, dirs: map[secure.Identity]string{}}
+	return ca
+}
+
+// ReplaceCA lets another CA issue all further certificates.
+func (p *PKI) ReplaceCA(ca *secure.CA) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.CA = ca
+}
+
+// Dirs returns the TLS directories that exist so far.
+func (p *PKI) Dirs() map[secure.Identity]string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.dirs)
 }
 
 // Dir returns the TLS directory of a client, and creates it on the first call.
@@ -34,8 +54,9 @@ func (p *PKI) Dir(role secure.Role, name string) string {
 	return p.dir(secure.Identity{Cluster: p.CA.Cluster(), Role: role, Name: name})
 }
 
-func (p *PKI) nodeDir(n *Node) string {
-	return p.dir(secure.NodeIdentity(p.CA.Cluster(), uint64(n.Number)), n.ip.String())
+// NodeDir is like Dir, for a node.
+func (p *PKI) NodeDir(n *Node) string {
+	return p.dir(secure.NodeIdentity(p.CA.Cluster(), uint64(n.Number)), n.IP.String())
 }
 
 func (p *PKI) dir(id secure.Identity, hosts ...string) string {

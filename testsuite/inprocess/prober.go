@@ -12,22 +12,23 @@ import (
 	"time"
 )
 
-// prober is an HTTP client on the operator's machine, for the probes and metrics of nodes.
-type prober struct{ client *http.Client }
+// Prober is an HTTP client on the operator's machine, for the probes and metrics of nodes.
+type Prober struct{ client *http.Client }
 
-func newProber(r *Run) prober {
+// NewProber returns a prober, which needs no closing.
+func NewProber(r *Run) Prober {
 	transport := &http.Transport{
 		DisableKeepAlives: true, DisableCompression: true,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return r.Operator.Net.Dial(ctx, address)
 		},
 	}
-	return prober{&http.Client{Transport: transport, Timeout: 3 * time.Second}}
+	return Prober{&http.Client{Transport: transport, Timeout: 3 * time.Second}}
 }
 
-// get returns the response to an HTTP request, and the process that has sent it.
-func (h prober) get(ctx context.Context, n *Node, path string) (p *process, status int, body string, err error) {
-	p = n.current()
+// Get returns the response to an HTTP request, and the process that has sent it.
+func (h Prober) Get(ctx context.Context, n *Node, path string) (p *Process, status int, body string, err error) {
+	p = n.Process()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddress()+path, nil)
 	if err != nil {
 		return nil, 0, "", err
@@ -38,15 +39,15 @@ func (h prober) get(ctx context.Context, n *Node, path string) (p *process, stat
 	}
 	defer resp.Body.Close()
 	data, err := io.ReadAll(resp.Body)
-	if err == nil && (p == nil || p != n.current()) {
+	if err == nil && (p == nil || p != n.Process()) {
 		err = errors.New("the node has restarted")
 	}
 	return p, resp.StatusCode, string(data), err
 }
 
-// parseMetrics returns the series of Holdfast in Prometheus's text format. The series of a
+// ParseMetrics returns the series of Holdfast in Prometheus's text format. The series of a
 // histogram are counters.
-func parseMetrics(text string) (counters, gauges map[string]float64, err error) {
+func ParseMetrics(text string) (counters, gauges map[string]float64, err error) {
 	counters, gauges = map[string]float64{}, map[string]float64{}
 	into := gauges
 	for line := range strings.Lines(text) {

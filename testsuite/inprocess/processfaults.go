@@ -82,7 +82,7 @@ func blackout(f *fault) {
 // pause stops the event loop, the lanes and all network traffic of a process. The timers of its
 // other goroutines still fire.
 func pause(f *fault) {
-	p := f.node.current()
+	p := f.node.Process()
 	if p == nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,13 +49,13 @@ type Run struct {
 	Clients []*Client
 	// Operator is a machine without network faults, with an operator's certificate.
 	Operator *Client
+	// Histories has the keyspaces whose clients have finished.
+	Histories []KeyspaceHistory
+	// Backup is one that the clients have taken, or nil. It is set when they are closed.
+	Backup *clients.Backup
 
 	// restore is the backup to restore at the beginning, or nil.
 	restore *clients.Backup
-	// histories has the keyspaces whose clients have finished.
-	histories []keyspaceHistory
-	// backup is one that the clients have taken, or nil. It is set when they are closed.
-	backup  *clients.Backup
 	began   time.Time
 	journal journal
 	// abort ends the run early, after a violation.
@@ -84,6 +85,18 @@ func (r *Run) Stream(name string) *rand.Rand { return netsim.NewStream(r.Plan.Se
 
 // Logf adds a line to Result.Log.
 func (r *Run) Logf(format string, args ...any) { r.journal.add(fmt.Sprintf(format, args...)) }
+
+// HasLogged reports whether one of the newest lines of Result.Log contains a text.
+func (r *Run) HasLogged(text string) bool { return strings.Contains(r.journal.String(), text) }
+
+// BeginsWithRestore reports whether the cluster starts from the backup of an earlier one.
+func (r *Run) BeginsWithRestore() bool { return r.restore != nil }
+
+// Upgraded reports whether the highest feature level is in effect on the whole cluster.
+func (r *Run) Upgraded() bool { return r.upgraded.Load() }
+
+// HasProcesses reports whether the goroutines of some server have not ended.
+func (r *Run) HasProcesses() bool { return r.processes.Load() > 0 }
 
 // Report records a violation, unless its fingerprint is known, and ends the run soon.
 func (r *Run) Report(v *verdict.Violation) {

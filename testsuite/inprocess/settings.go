@@ -40,10 +40,10 @@ func (c *settingsCheck) finish(ctx context.Context) error {
 	if c.run.Plan.Has(plan.HangDisk) { // a node with a hung disk may claim to lead forever
 		return nil
 	}
-	o := newOperator(c.run)
-	defer o.close()
+	o := NewOperator(c.run)
+	defer o.Close()
 	var table *kvpb.PlacementResponse
-	if !o.insist(ctx, func(ctx context.Context, _ *Node, cluster kvpb.ClusterClient) bool {
+	if !o.Insist(ctx, func(ctx context.Context, _ *Node, cluster kvpb.ClusterClient) bool {
 		table, _ = cluster.Placement(ctx, &kvpb.PlacementRequest{}) // after an error it is nil
 		return table != nil && table.Code == kvpb.Code_OK
 	}) {

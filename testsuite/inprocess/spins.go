@@ -31,7 +31,7 @@ func (h *host) countWork() {
 		return
 	}
 	if !reported {
-		h.process.node.violate(OracleTimer, "busy-loop", "started %d jobs and timers without waiting for anything", maxWorkPerInstant)
+		h.process.node.Violate(OracleTimer, "busy-loop", "started %d jobs and timers without waiting for anything", maxWorkPerInstant)
 	}
 	h.ticks.enter()
 	defer h.ticks.leave()

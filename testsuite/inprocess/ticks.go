@@ -42,14 +42,14 @@ func (c *tickCheck) cancel() {
 }
 
 // expect reports a violation unless the loop takes a turn after wait, or is held up then.
-func (c *tickCheck) expect(p *process, wait time.Duration) {
+func (c *tickCheck) expect(p *Process, wait time.Duration) {
 	due := time.Now().Add(wait)
 	c.timer = time.AfterFunc(max(wait, 0)+tickTolerance, func() {
 		c.mu.Lock()
 		asleep := c.held == 0 && c.awake.Before(due)
 		c.mu.Unlock()
 		if asleep && p.server.Load() != nil && p.stopping.Err() == nil {
-			p.node.violate(OracleTimer, "lost", "took no turn within %v after its timer was due", tickTolerance)
+			p.node.Violate(OracleTimer, "lost", "took no turn within %v after its timer was due", tickTolerance)
 		}
 	})
 }

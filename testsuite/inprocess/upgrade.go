@@ -47,11 +47,11 @@ func newUpgrade(r *Run) *Activity {
 			r.Cluster.Each(func(n *Node) { restart(n, false) })
 		},
 		Monitor: func(ctx context.Context) {
-			o := newOperator(r)
-			defer o.close()
+			o := NewOperator(r)
+			defer o.Close()
 			// A request is repeated even after it has succeeded, for groups that are created later.
 			for ok := true; ok; ok = sleep.For(ctx, 300*time.Millisecond) {
-				o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+				o.Insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 					level := uint64(feature.MaxLevel)
 					if r.Now() < u.RaiseAt {
 						level = r.Plan.OldLevel()

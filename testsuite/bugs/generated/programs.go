@@ -113,7 +113,7 @@ func (p *programs) simulate(ctx context.Context, t Trial, env []string) (*Failur
 
 func (p *programs) runInProcess(ctx context.Context, t Trial, env []string) (*Failure, error) {
 	runner := subprocess.Runner{Program: p.runner(), Env: env}
-	result, err := runner.Run(ctx, subprocess.Job{Seed: t.Seed, Part: subprocess.Part(t.Testbed), Schedule: 1 + t.Attempt})
+	result, err := runner.Run(ctx, subprocess.Job{Seed: t.Seed, Dialogs: t.Testbed == Dialogs, Schedule: 1 + t.Attempt})
 	if err != nil || sim.Sound(&result.Verdict) || len(result.Verdict.Violations) == 0 {
 		return nil, err
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 )
 
 // Testbed is a kind of randomized run.
@@ -16,9 +14,9 @@ type Testbed string
 // The testbeds whose runs repeat exactly.
 const (
 	Simulation Testbed = "simulated"
-	// Dialogs and Chaos are the two parts of an in-process run.
-	Dialogs = Testbed(subprocess.OnlyDialogs)
-	Chaos   = Testbed(subprocess.OnlyChaos)
+	// Dialogs and Chaos run real servers in one process, without and with faults.
+	Dialogs Testbed = "dialogs"
+	Chaos   Testbed = "chaos"
 )
 
 // Testbeds lists the testbeds, with the cheapest first.

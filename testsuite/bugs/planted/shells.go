@@ -19,7 +19,7 @@ const (
 	// InProcess runs real servers and clients in one process (testsuite/inprocess), with the
 	// workloads and the faults of a plan.
 	InProcess Testbed = "in-process"
-	// Dialogs is the part of an in-process run in which models predict every response.
+	// Dialogs runs real servers without faults, and models predict every response.
 	Dialogs Testbed = "dialogs"
 	// Live runs real processes (testsuite/live).
 	Live Testbed = "live"
@@ -46,15 +46,11 @@ func (b *Builder) huntInProcess(ctx context.Context, m *Mutant, t Task) (*Report
 		return nil, err
 	}
 	runner := subprocess.Runner{Program: program, Env: Environ(m)}
-	part := subprocess.OnlyChaos
-	if t.Testbed == Dialogs {
-		part = subprocess.OnlyDialogs
-	}
 	r := new(Report)
 	for i := range t.Seeds {
-		job := subprocess.Job{Seed: t.From + i, Part: part, Schedule: 1}
+		job := subprocess.Job{Seed: t.From + i, Dialogs: t.Testbed == Dialogs, Schedule: 1}
 		if t.Plan != nil {
-			job = subprocess.Job{Plan: t.Plan, Part: part, Schedule: max(t.Plan.Schedule, 1) + i}
+			job = subprocess.Job{Plan: t.Plan, Dialogs: t.Testbed == Dialogs, Schedule: max(t.Plan.Schedule, 1) + i}
 		}
 		outcome, err := runner.Run(ctx, job)
 		if err != nil {

@@ -28,6 +28,9 @@ const (
 // leader, and for the node that notices a change only by asking every second.
 const Patience = 2500 * time.Millisecond
 
+// CounterPredicted counts the responses that were compared with a model.
+const CounterPredicted = "responses predicted in dialogs"
+
 // Recorder receives what dialogs find. It must be safe for concurrent use.
 type Recorder interface {
 	Report(*verdict.Violation)
@@ -154,7 +157,7 @@ func (s *Session) Expect(method string) { s.Note(Occasion(method, s.Condition), 
 
 // Checked records that the model has predicted the outcome of a call, which had these messages.
 func (s *Session) Checked(method string, messages ...proto.Message) {
-	s.Count("responses predicted in dialogs", 1)
+	s.Count(CounterPredicted, 1)
 	if !s.Condition.Faults {
 		s.Note(Occasion(method, s.Condition), true)
 	}

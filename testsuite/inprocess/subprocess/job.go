@@ -10,29 +10,17 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Variable is the environment variable that selects the seeds or the plan of TestChaosInProcess.
+// Variable is the environment variable that selects the seeds or the plan of TestChaosInProcess,
+// and the seeds of TestChaosDialogs.
 const Variable = "HOLDFAST_IN_PROCESS"
-
-// PartVariable is the environment variable that selects a Part for TestChaosInProcess.
-const PartVariable = "HOLDFAST_PART"
-
-// Part selects the parts of an in-process run. By default it has both.
-type Part string
-
-const (
-	// OnlyChaos is the plan with its workloads and faults.
-	OnlyChaos Part = "chaos"
-	// OnlyDialogs is the part in which a model predicts every response of a calm cluster. It uses only
-	// the seed of the plan.
-	OnlyDialogs Part = "dialogs"
-)
 
 // Job describes an in-process run.
 type Job struct {
 	// Plan is drawn from Seed if it is nil.
 	Plan *plan.Plan `json:"plan,omitempty"`
 	Seed uint64     `json:"seed,omitempty"`
-	Part Part       `json:"part,omitempty"`
+	// Dialogs selects the dialogs in place of workloads and faults. They use only the plan's seed.
+	Dialogs bool `json:"dialogs,omitempty"`
 	// Schedule replaces the schedule of the plan. It is 0 for a free-running run.
 	Schedule uint64 `json:"schedule,omitempty"`
 	// Dir, if not empty, is the absolute path at which the run is saved if it fails.
@@ -46,10 +34,11 @@ func (j *Job) Command() string {
 	if j.Plan != nil {
 		selected = "'" + filepath.Join(j.Dir, "plan.json") + "'"
 	}
-	if j.Part != "" {
-		selected += fmt.Sprintf(" %s=%s", PartVariable, j.Part)
+	test := "TestChaosInProcess"
+	if j.Dialogs {
+		test = "TestChaosDialogs"
 	}
-	return fmt.Sprintf("%s %s=%s go test ./testsuite -run TestChaosInProcess", schedule.Setting(j.Schedule), Variable, selected)
+	return fmt.Sprintf("%s %s=%s go test ./testsuite -run %s", schedule.Setting(j.Schedule), Variable, selected, test)
 }
 
 // Outcome is the result of a job.

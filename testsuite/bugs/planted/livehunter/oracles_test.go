@@ -10,14 +10,17 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/connections"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/etcdapi"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions"
 )
 
 func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans, clients.OracleStore,
-		clients.OracleHotKeys, clients.OracleRangeDeletes, dialog.Oracle, inprocess.OracleEtcd,
-		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
-		inprocess.OracleLeaks, inprocess.OracleRestart, inprocess.OracleTimer,
-		inprocess.OracleConnections, inprocess.OracleCutOff, dialog.OracleWaiting,
+		clients.OracleHotKeys, clients.OracleRangeDeletes, dialog.Oracle, etcdapi.Oracle,
+		permissions.Oracle, inprocess.OracleSettings, inprocess.OracleShutdown,
+		inprocess.OracleLeaks, connections.OracleRestart, inprocess.OracleTimer,
+		connections.OracleConnections, connections.OracleCutOff, dialog.OracleWaiting,
 	}, planted.ShellOracles)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/schedule"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/job"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/subprocess"
 	"github.com/holdfastdb/holdfast/testsuite/sim"
 )
@@ -20,8 +20,8 @@ func main() {
 }
 
 func execute(t *testing.T) {
-	var job subprocess.Job
-	if err := json.NewDecoder(os.Stdin).Decode(&job); err != nil {
+	var j subprocess.Job
+	if err := json.NewDecoder(os.Stdin).Decode(&j); err != nil {
 		t.Fatalf("reading the job: %v", err)
 	}
 	if !schedule.Active() {
@@ -33,8 +33,8 @@ func execute(t *testing.T) {
 		}
 	}
 	// The parent needs the plan if a panic in a server ends this process.
-	write(&subprocess.Outcome{Plan: inprocess.PlanOf(job)})
-	outcome, err := inprocess.ExecuteJob(t, job)
+	write(&subprocess.Outcome{Plan: job.PlanOf(j)})
+	outcome, err := job.Execute(t, j)
 	if err != nil {
 		t.Fatal(err)
 	}
