@@ -42,7 +42,7 @@ var checks = []string{
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"keys of etcd snapshots checked", "etcd snapshots imported and exported",
 	"quotas reached and left", "mistyped keyspaces refused",
-	"logins of tenants", "calls of tenants allowed", "calls of tenants denied",
+	"logins of keyspace users", "calls of keyspace users allowed", "calls of keyspace users denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked", "digests compared", "scrubs completed",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }

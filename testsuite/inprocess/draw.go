@@ -117,11 +117,8 @@ type Variant struct {
 	// ShortRedisTimeout lets Redis commands time out after one election timeout, so that many do
 	// while they are still in flight.
 	ShortRedisTimeout bool
-	// EtcdCrowd adds a keyspace with concurrent clients.
-	EtcdCrowd bool
-	// Operated lets the run draw a typo, a quota, and full disks, for which its nodes get the least
-	// disk reserve.
-	Operated bool
+	// Busy allows the activities that keep the cluster busy during the whole run.
+	Busy bool
 	// OwnClientDelay bounds the random delays between a node and its own client.
 	OwnClientDelay time.Duration
 	// Tuning has the size of the memtables, and the bounds of the transport and of clients'
@@ -154,8 +151,7 @@ func DrawVariant(seed uint64) Variant {
 	t.MaxHeld, t.WatchResponseBytes = plan.Pick(s, 0, 0, 0, 16<<10), plan.Pick(s, 0, 1, 1<<10)
 	v.ShortRedisTimeout = s.IntN(3) == 0
 	t.RedisAtOnce = plan.Pick(s, 0, 0, 2, 5)
-	v.EtcdCrowd = s.IntN(2) == 0
-	v.Operated = true
+	v.Busy = s.IntN(2) == 0
 	v.OwnClientDelay = plan.Pick(s, 0, 0, 300*time.Microsecond, 3*time.Millisecond)
 	t.Etcd.Memory = plan.Pick[int64](s, 0, 0, 0, 256<<10)
 	t.Etcd.Page = plan.Pick[uint32](s, 0, 1, 2, 3)

@@ -7,6 +7,7 @@ import (
 	"log"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -51,7 +52,10 @@ func executeWith(t *testing.T, p *plan.Plan, prepare func(*inprocess.Run) *inpro
 	if race.Enabled {
 		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead: make test-full")
 	}
-	activities := activity.All()
+	// The tests choose the free space and the keyspaces of their nodes themselves.
+	activities := slices.DeleteFunc(activity.All(), func(a inprocess.NamedActivity) bool {
+		return slices.Contains([]string{"full-disks", "quota", "typo"}, a.Name)
+	})
 	if prepare != nil {
 		activities = append(activities, inprocess.NamedActivity{Name: "activity", New: prepare})
 	}
@@ -178,7 +182,8 @@ func TestALogThatIsNotSyncedIsFoundByAPowerLoss(t *testing.T) {
 		return
 	}
 	neverSync := configure(func(_ *inprocess.Node, cfg *server.Config) {
-		// After a flush of the engine, the nodes would notice the loss themselves, and stop serving.
+		// After a flush of the engine, the nodes would notice the loss themselves, and stop
+		// serving.
 		cfg.FS, cfg.Tuning.MemTableBytes = unsyncedFS{cfg.FS}, 8<<20
 	})
 	crash := plan.Fault{At: time.Second, For: 100 * time.Millisecond, Kind: plan.Kill, Targets: []int{1}}

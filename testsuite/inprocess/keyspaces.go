@@ -15,38 +15,22 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
-// The keyspaces of a run. One name extends another, and those two keyspaces have the same keys, so
-// that a node which confuses them gives wrong responses.
-const (
-	SequentialKeyspace = "chaos"
-	CrowdedKeyspace    = "chaos-2"
-	VisitedKeyspace    = "visited"
-	LockedKeyspace     = "locked"
-	// OperatedKeyspace gets a quota, full disks and a mistyped name.
-	OperatedKeyspace = "operated"
-)
-
-// keyspacePorts leaves a gap for the keyspace of the load trials.
-var keyspacePorts = map[string]uint16{
-	SequentialKeyspace: EtcdPort, CrowdedKeyspace: EtcdPort + 2, VisitedKeyspace: EtcdPort + 3, OperatedKeyspace: EtcdPort + 4,
-	LockedKeyspace: EtcdPort + 5,
-}
-
 // ProgressInterval lets a watch without events learn soon that it has caught up.
 const ProgressInterval = 200 * time.Millisecond
 
+// KeyspaceAddress returns the address of a keyspace that the cluster serves. The ports follow each
+// other, from EtcdPort on.
 func (n *Node) KeyspaceAddress(name string) string {
-	return netip.AddrPortFrom(n.IP, keyspacePorts[name]).String()
+	position := slices.Index(n.Cluster.KeyspaceNames, name)
+	if position < 0 {
+		panic(fmt.Sprintf("inprocess: %v does not serve the keyspace %s", n, name))
+	}
+	return netip.AddrPortFrom(n.IP, EtcdPort+uint16(position)).String()
 }
 
 // EtcdAddress returns the address of the cluster's first keyspace. If there is none, nothing
 // listens at it.
-func (n *Node) EtcdAddress() string {
-	if names := n.Cluster.KeyspaceNames; len(names) > 0 {
-		return n.KeyspaceAddress(names[0])
-	}
-	return n.KeyspaceAddress(SequentialKeyspace)
-}
+func (n *Node) EtcdAddress() string { return netip.AddrPortFrom(n.IP, EtcdPort).String() }
 
 // ServeKeyspace lets all nodes serve a keyspace. Call it before they start.
 func (c *Cluster) ServeKeyspace(name string) {
@@ -72,6 +56,7 @@ func DialEtcd(address string, open dial.Func) etcdtest.Client {
 // EtcdEndpoints has the operator's client of one keyspace for each node.
 type EtcdEndpoints []etcdtest.Client
 
+// DialKeyspace returns clients that connect with their first call. The caller must close them.
 func (r *Run) DialKeyspace(name string) (all EtcdEndpoints) {
 	for _, n := range r.Cluster.Nodes {
 		c := DialEtcd(n.KeyspaceAddress(name), r.Operator.Dial)
@@ -81,6 +66,7 @@ func (r *Run) DialKeyspace(name string) (all EtcdEndpoints) {
 	return all
 }
 
+// Close closes all clients.
 func (e EtcdEndpoints) Close() {
 	for _, c := range e {
 		c.Close()

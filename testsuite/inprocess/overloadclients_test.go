@@ -99,7 +99,7 @@ func loadedStore(ctx context.Context, from *inprocess.Client, n *inprocess.Node)
 const loadedKeyspace = "load"
 
 func loadedKeyspaceAddress(n *inprocess.Node) string {
-	return netip.AddrPortFrom(n.IP, inprocess.EtcdPort+1).String()
+	return netip.AddrPortFrom(n.IP, inprocess.EtcdPort-1).String()
 }
 
 func loadedEtcd(ctx context.Context, from *inprocess.Client, n *inprocess.Node) (*loadedFrontEnd, error) {

@@ -31,8 +31,10 @@ import (
 // dialogPrefix begins all keys of the dialogs.
 const dialogPrefix = "k/"
 
-// dialogKeyspaces are the keyspaces of the dialogs. The first one gets most calls.
-var dialogKeyspaces = []string{inprocess.SequentialKeyspace, inprocess.CrowdedKeyspace}
+// dialogKeyspaces are the keyspaces of the dialogs. The first one gets most calls. One name
+// extends the other, and both have the same keys, so that a node which confuses them gives wrong
+// responses.
+var dialogKeyspaces = []string{"chaos", "chaos-2"}
 
 // site is a calm cluster with its dialogs.
 type site struct {

@@ -29,6 +29,7 @@ type mistakes struct {
 	random *rand.Rand
 }
 
+// NewMistakes sends invalid requests during the faults, none of which may be accepted.
 func NewMistakes(r *inprocess.Run) *inprocess.Activity {
 	m := &mistakes{r, r.Stream("mistakes")}
 	if m.random.IntN(2) == 0 {

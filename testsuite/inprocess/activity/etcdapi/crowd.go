@@ -38,6 +38,9 @@ const (
 	ShortLivedKeys = "short/"
 )
 
+// CrowdedKeyspace is the keyspace of the crowd.
+const CrowdedKeyspace = "chaos-2"
+
 // etcdCrowd makes concurrent calls on a keyspace, with leases that expire. It only records their
 // results. A watch supplies the order of the writes, in which the model executes them at the end.
 type etcdCrowd struct {
@@ -82,12 +85,12 @@ type crowdLease struct {
 
 // NewCrowd is not part of a run that begins with a restore, since the model starts empty.
 func NewCrowd(r *inprocess.Run) *inprocess.Activity {
-	if !r.Variant.EtcdCrowd || r.BeginsWithRestore() {
+	if !r.Variant.Busy || r.BeginsWithRestore() {
 		return nil
 	}
-	r.Cluster.ServeKeyspace(inprocess.CrowdedKeyspace)
+	r.Cluster.ServeKeyspace(CrowdedKeyspace)
 	c := &etcdCrowd{
-		run: r, endpoints: r.DialKeyspace(inprocess.CrowdedKeyspace), recorder: &etcdWatch{req: AllChanges(2)},
+		run: r, endpoints: r.DialKeyspace(CrowdedKeyspace), recorder: &etcdWatch{req: AllChanges(2)},
 		done: make(chan struct{}),
 	}
 	c.snapshots = snapshotJob{crowd: c, random: r.Stream("etcd crowd/snapshots")}
@@ -152,7 +155,7 @@ func (c *etcdCrowd) addNeighbor(ctx context.Context) {
 	for _, key := range "adlswz" {
 		txn.Success = append(txn.Success, &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte{byte(key)}}})
 	}
-	name := layout.Near([]byte("before"), []byte(inprocess.CrowdedKeyspace))
+	name := layout.Near([]byte("before"), []byte(CrowdedKeyspace))
 	_, _ = etcd.Send(ctx, own, string(name), &etcdpb.Command{Op: &etcdpb.RequestOp{RequestTxn: txn}}) // no check relies on it
 }
 

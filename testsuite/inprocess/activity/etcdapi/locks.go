@@ -39,19 +39,21 @@ type etcdLocks struct {
 	done chan struct{}
 }
 
+const lockedKeyspace = "locked"
+
 // NewLocks is part of a third of the runs that can serve a new keyspace.
 func NewLocks(r *inprocess.Run) *inprocess.Activity {
 	if r.Stream("etcd locks").IntN(3) != 0 || r.BeginsWithRestore() || !r.Plan.ReachesMaxLevel() {
 		return nil
 	}
-	r.Cluster.ServeKeyspace(inprocess.LockedKeyspace)
+	r.Cluster.ServeKeyspace(lockedKeyspace)
 	l := &etcdLocks{run: r, done: make(chan struct{})}
 	return &inprocess.Activity{Monitor: l.work, Finish: l.finish}
 }
 
 func (l *etcdLocks) work(ctx context.Context) {
 	defer close(l.done)
-	endpoints := l.run.DialKeyspace(inprocess.LockedKeyspace)
+	endpoints := l.run.DialKeyspace(lockedKeyspace)
 	defer endpoints.Close()
 	var working sync.WaitGroup
 	for i := range contenders {

@@ -35,6 +35,8 @@ const (
 	maxInDoubt = 4
 )
 
+const sequentialKeyspace = "chaos"
+
 // etcdClients makes one call at a time on a keyspace, while watches follow it.
 type etcdClients struct {
 	run     *inprocess.Run
@@ -67,14 +69,14 @@ func NewSequential(r *inprocess.Run) *inprocess.Activity {
 	if e.random.IntN(3) != 0 {
 		return nil
 	}
-	r.Cluster.ServeKeyspace(inprocess.SequentialKeyspace)
+	r.Cluster.ServeKeyspace(sequentialKeyspace)
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *inprocess.Node, cfg *server.Config) { cfg.EtcdRequests = etcdLimits(r, n) })
 	return &inprocess.Activity{Attack: e.attack, Finish: e.finish}
 }
 
 // connected calls do while the clients are connected, and the watches run.
 func (e *etcdClients) connected(ctx context.Context, do func()) {
-	e.clients = e.run.DialKeyspace(inprocess.SequentialKeyspace)
+	e.clients = e.run.DialKeyspace(sequentialKeyspace)
 	defer e.clients.Close()
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -251,7 +253,8 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 		for i := 0; i < etcdCallsAfterHealing && more.Err() == nil; i++ {
 			e.call(ctx, e.draw())
 		}
-		// A node that is no member takes seconds to fail a call, so random nodes could use up the time.
+		// A node that is no member takes seconds to fail a call, so random nodes could use up the
+		// time.
 		e.sticky = true
 		last := etcddialog.Request{Command: &etcdpb.Command{Op: &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte("last")}}}}
 		read := etcddialog.Request{Query: &etcdpb.Query{Page: AllKeys()}}
@@ -269,7 +272,7 @@ func (e *etcdClients) finish(ctx context.Context) (err error) {
 
 // checkWatches keeps the worlds that explain what the watches have received.
 func (e *etcdClients) checkWatches(ctx context.Context) error {
-	known := inprocess.KeyspaceHistory{Name: inprocess.SequentialKeyspace}
+	known := inprocess.KeyspaceHistory{Name: sequentialKeyspace}
 	for _, world := range e.worlds {
 		known.Models = append(known.Models, world.Model)
 	}

@@ -56,7 +56,7 @@ func (j *snapshotJob) save(ctx context.Context) error {
 	case err != nil:
 		c.violate("snapshot", "a node has sent a snapshot that cannot be read: %v", err)
 		return err
-	case records[0].Revision < least && c.run.HasLogged(fmt.Sprintf(staleWarning, node, inprocess.CrowdedKeyspace, records[0].Revision)):
+	case records[0].Revision < least && c.run.HasLogged(fmt.Sprintf(staleWarning, node, CrowdedKeyspace, records[0].Revision)):
 		err = errors.New("the snapshot is stale, as its node has warned")
 	case records[0].Revision < least:
 		c.violate("snapshot", "a snapshot has revision %d, after a client had seen %d", records[0].Revision, least)

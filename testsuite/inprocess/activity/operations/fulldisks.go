@@ -15,6 +15,7 @@ import (
 // what depends on the placement. The dialogs check which writes are rejected.
 type fullDisks struct{ *operated }
 
+// NewFullDisks fills the disks of a healed cluster.
 func NewFullDisks(r *inprocess.Run) *inprocess.Activity {
 	d := fullDisks{newOperated(r, "full disks")}
 	if d.operated == nil {

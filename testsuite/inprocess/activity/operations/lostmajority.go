@@ -68,6 +68,7 @@ func LosesMajority(r *inprocess.Run) bool {
 	return r.Stream("loses-majority").IntN(5) < 2 && r.Plan.Nodes > 1 && r.Plan.Restored == nil && !r.Plan.Has(plan.HangDisk)
 }
 
+// NewLostMajority ends a run with the loss of its majority, and a recovery.
 func NewLostMajority(r *inprocess.Run) *inprocess.Activity {
 	if !LosesMajority(r) {
 		return nil

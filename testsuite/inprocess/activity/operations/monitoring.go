@@ -37,6 +37,7 @@ type monitoring struct {
 	tables map[uint64]string
 }
 
+// NewMonitoring probes and scrapes the nodes during the faults, as monitoring systems do.
 func NewMonitoring(r *inprocess.Run) *inprocess.Activity {
 	s := r.Stream("monitoring")
 	if s.IntN(2) == 0 {

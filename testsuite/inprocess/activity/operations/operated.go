@@ -19,6 +19,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
+// operatedKeyspace gets a quota, full disks and a mistyped name.
+const operatedKeyspace = "operated"
+
 // operated is what the activities with full disks, a quota and a typo have in common.
 type operated struct {
 	run    *inprocess.Run
@@ -28,16 +31,16 @@ type operated struct {
 	native *client.Client
 }
 
-// newOperated lets all nodes serve OperatedKeyspace in some runs, and returns nil in the others.
+// newOperated lets all nodes serve operatedKeyspace in some runs, and returns nil in the others.
 // Clusters in which some nodes lack some partitions are rare, so it takes all of those.
 func newOperated(r *inprocess.Run, name string) *operated {
 	o := &operated{run: r, random: r.Stream(name)}
 	spread := r.Plan.Sharded() && r.Plan.Nodes > r.Plan.Sharding.Replicas
-	drawn := r.Variant.Operated && (spread || o.random.IntN(4) == 0)
+	drawn := spread || o.random.IntN(4) == 0
 	if !drawn || r.Plan.Has(plan.HangDisk) || !r.Plan.ReachesMaxLevel() {
 		return nil
 	}
-	r.Cluster.ServeKeyspace(inprocess.OperatedKeyspace)
+	r.Cluster.ServeKeyspace(operatedKeyspace)
 	return o
 }
 
@@ -49,7 +52,7 @@ func (o *operated) finale(play func(context.Context) error) *inprocess.Activity 
 			return err
 		}
 		defer o.native.Close()
-		o.ports = o.run.DialKeyspace(inprocess.OperatedKeyspace)
+		o.ports = o.run.DialKeyspace(operatedKeyspace)
 		defer o.ports.Close()
 		return play(ctx)
 	}}

@@ -26,7 +26,7 @@ func NewQuota(r *inprocess.Run) *inprocess.Activity {
 
 func (q quota) set(ctx context.Context, bytes int64) error {
 	return inprocess.Persist(ctx, func(ctx context.Context) error {
-		return inprocess.ErrorOf(etcd.Send(ctx, q.native, inprocess.OperatedKeyspace, &etcdpb.Command{Quota: &bytes}))
+		return inprocess.ErrorOf(etcd.Send(ctx, q.native, operatedKeyspace, &etcdpb.Command{Quota: &bytes}))
 	})
 }
 

@@ -25,6 +25,7 @@ type revocation struct {
 	key      []byte
 }
 
+// NewRevocation lets an operator raise the versions and revoke a lease of a healed cluster.
 func NewRevocation(r *inprocess.Run) *inprocess.Activity {
 	s := r.Stream("revocation")
 	if s.IntN(3) > 0 || r.Plan.Upgrade != nil || LosesMajority(r) || r.Plan.Has(plan.HangDisk) {

@@ -32,6 +32,7 @@ type rotation struct {
 	nodes []*inprocess.Node
 }
 
+// NewRotation replaces the CA of a healed cluster.
 func NewRotation(r *inprocess.Run) *inprocess.Activity {
 	if r.Cluster.PKI == nil || LosesMajority(r) || r.Plan.Has(plan.HangDisk) || r.Stream("rotates").IntN(3) == 0 {
 		return nil

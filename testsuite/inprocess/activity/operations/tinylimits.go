@@ -32,8 +32,8 @@ import (
 func checkTinyLimits(ctx context.Context, n *inprocess.Node, from *inprocess.Client) error {
 	c := n.Cluster
 	n.Stop()
-	c.ServeKeyspace(inprocess.SequentialKeyspace)
-	c.ServeKeyspace(inprocess.CrowdedKeyspace)
+	c.ServeKeyspace(rivalKeyspace)
+	c.ServeKeyspace(etcdapi.CrowdedKeyspace)
 	var late atomic.Bool
 	c.Configure = append(c.Configure, func(_ *inprocess.Node, cfg *server.Config) {
 		cfg.Tuning.Etcd.Memory = tinyMemory
@@ -58,6 +58,9 @@ func checkTinyLimits(ctx context.Context, n *inprocess.Node, from *inprocess.Cli
 }
 
 const (
+	// rivalKeyspace competes for memory with the keyspace of the crowd, which may have been
+	// restored.
+	rivalKeyspace = "chaos"
 	// tinyMemory is enough for about 20 of the watches of fillWithWatches.
 	tinyMemory = 512 << 10
 	// tinyStep is the number of keys in a step of a range delete. Such a step takes about half of
@@ -69,7 +72,7 @@ const (
 // checkShares lets two keyspaces take all the memory that they can get, in turns (GATE-6). The
 // second must get its reserved share, and the order must be all that matters.
 func checkShares(ctx context.Context, n *inprocess.Node, from *inprocess.Client) error {
-	ports := inprocess.EtcdEndpoints{inprocess.DialEtcd(n.KeyspaceAddress(inprocess.SequentialKeyspace), from.Dial), inprocess.DialEtcd(n.KeyspaceAddress(inprocess.CrowdedKeyspace), from.Dial)}
+	ports := inprocess.EtcdEndpoints{inprocess.DialEtcd(n.KeyspaceAddress(rivalKeyspace), from.Dial), inprocess.DialEtcd(n.KeyspaceAddress(etcdapi.CrowdedKeyspace), from.Dial)}
 	defer ports.Close()
 	for i := range ports {
 		if err := ports[i:i+1].Insist(ctx, etcdtest.Range, &etcdpb.RangeRequest{Key: []byte("a")}, &etcdpb.Empty{}); err != nil {

@@ -24,13 +24,14 @@ import (
 type typo struct {
 	*operated
 	node *inprocess.Node
-	// settings has the server.Keyspace with which a node replaces the name of OperatedKeyspace.
+	// settings has the server.Keyspace with which a node replaces the name of operatedKeyspace.
 	settings sync.Map
 }
 
-// typoKey exists in OperatedKeyspace, and stands for a lock.
+// typoKey exists in operatedKeyspace, and stands for a lock.
 var typoKey = []byte("held")
 
+// NewTypo restarts a node of a healed cluster with a mistyped keyspace.
 func NewTypo(r *inprocess.Run) *inprocess.Activity {
 	// A node that is being removed may stop serving at any time.
 	if r.Plan.Has(plan.Retire) {
@@ -42,7 +43,7 @@ func NewTypo(r *inprocess.Run) *inprocess.Activity {
 	}
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *inprocess.Node, cfg *server.Config) {
 		if setting, changed := t.settings.Load(n); changed {
-			at := slices.IndexFunc(cfg.Etcd, func(k server.Keyspace) bool { return k.Name == inprocess.OperatedKeyspace })
+			at := slices.IndexFunc(cfg.Etcd, func(k server.Keyspace) bool { return k.Name == operatedKeyspace })
 			cfg.Etcd[at] = setting.(server.Keyspace)
 		}
 	})
@@ -69,7 +70,7 @@ type typoStep struct {
 // mistype returns a wrong name. If possible, the node can use that keyspace without the returned
 // nodes, but not the right one.
 func (t *typo) mistype() (name string, unreachable []uint64) {
-	right := t.votersOf(inprocess.OperatedKeyspace)
+	right := t.votersOf(operatedKeyspace)
 	for i := range 32 {
 		name = fmt.Sprint("opreated-", i)
 		wrong := t.votersOf(name)
@@ -92,12 +93,12 @@ func (t *typo) draw() []typoStep {
 		{name: mistyped, forgets: t.random.IntN(3) == 0, want: portRefuses},
 	}
 	if t.random.IntN(2) == 0 {
-		return append(steps, typoStep{name: inprocess.OperatedKeyspace, want: portHasKey})
+		return append(steps, typoStep{name: operatedKeyspace, want: portHasKey})
 	}
 	return append(steps[:1],
 		typoStep{name: mistyped, confirmed: true, want: portHasAnother},
-		plan.Pick(t.random, typoStep{name: mistyped, want: portHasAnother}, typoStep{name: inprocess.OperatedKeyspace, want: portRefuses}),
-		typoStep{name: inprocess.OperatedKeyspace, confirmed: true, want: portHasKey})
+		plan.Pick(t.random, typoStep{name: mistyped, want: portHasAnother}, typoStep{name: operatedKeyspace, want: portRefuses}),
+		typoStep{name: operatedKeyspace, confirmed: true, want: portHasKey})
 }
 
 func (t *typo) play(ctx context.Context) error {
@@ -119,7 +120,7 @@ func (t *typo) play(ctx context.Context) error {
 		if step.forgets {
 			_ = n.Disk.Mount().Remove(path.Join(inprocess.DataDir, datadir.KeyspacesFile)) // An earlier step may have deleted it.
 		}
-		t.settings.Store(n, server.Keyspace{Name: step.name, Address: n.KeyspaceAddress(inprocess.OperatedKeyspace), Confirmed: step.confirmed})
+		t.settings.Store(n, server.Keyspace{Name: step.name, Address: n.KeyspaceAddress(operatedKeyspace), Confirmed: step.confirmed})
 		if err := t.start(ctx, step); err != nil {
 			return err
 		}
@@ -147,7 +148,7 @@ func (t *typo) start(ctx context.Context, step typoStep) error {
 
 // check returns an error until the port has shown its state.
 func (t *typo) check(ctx context.Context, step typoStep) error {
-	port := inprocess.DialEtcd(t.node.KeyspaceAddress(inprocess.OperatedKeyspace), t.run.Operator.Dial)
+	port := inprocess.DialEtcd(t.node.KeyspaceAddress(operatedKeyspace), t.run.Operator.Dial)
 	defer port.Close()
 	port.JSON = t.random.IntN(2) == 0
 	resp := &etcdpb.RangeResponse{}

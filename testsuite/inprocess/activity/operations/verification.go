@@ -23,6 +23,7 @@ type verification struct {
 	digests map[[2]uint64]*kvpb.ReplicaDigest
 }
 
+// NewVerification requests passes and digests during the faults, and compares them.
 func NewVerification(r *inprocess.Run) *inprocess.Activity {
 	const rounds = 6
 	random := r.Stream("verification")

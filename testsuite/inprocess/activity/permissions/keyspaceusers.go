@@ -43,10 +43,10 @@ func addressOf(n *inprocess.Node, name string) string {
 	return n.KeyspaceAddress(name)
 }
 
-// Tenants have all that could confuse a node: the same CA, the same names and password hashes in
+// The users have all that could confuse a node: the same CA, the same names and password hashes in
 // each keyspace, and the name of a user of the cluster.
 var (
-	userPorts     = []access.Port{{Keyspace: ownCAKeyspace, OwnCA: true}, {Keyspace: twinKeyspace, OwnCA: true, RequiresCertificate: true}, {Keyspace: inprocess.VisitedKeyspace}}
+	userPorts     = []access.Port{{Keyspace: ownCAKeyspace, OwnCA: true}, {Keyspace: twinKeyspace, OwnCA: true, RequiresCertificate: true}, {Keyspace: visitedKeyspace}}
 	userNames     = []string{"ann", "root"}
 	userPrefixes  = []string{"", "/a/", "/a/x/", "/b/"}
 	userPasswords = []string{"third", "fourth"}
@@ -65,7 +65,7 @@ var userHashes = sync.OnceValue(func() map[string][]byte {
 type keyspaceUsers struct {
 	*permissions
 	ca *etcdtest.CA
-	// changes is the administrator's stream for tenants.
+	// changes is the administrator's stream for these users.
 	changes *rand.Rand
 	// tokens has all that were issued or returned by a login. permissions.mu guards it.
 	tokens []userCredential
@@ -82,7 +82,7 @@ func newKeyspaceUsers(p *permissions) *keyspaceUsers {
 	t := &keyspaceUsers{permissions: p, ca: etcdtest.NewCA(key), changes: p.run.Stream("tenants/changes")}
 	dir := p.run.TempDir()
 	if err := t.ca.WriteDir(dir); err != nil {
-		p.run.Undecided("the certificate of the tenants: %v", err)
+		p.run.Undecided("the CA of the keyspaces: %v", err)
 	}
 	p.run.Cluster.Configure = append(p.run.Cluster.Configure, func(n *inprocess.Node, cfg *server.Config) {
 		for _, name := range []string{ownCAKeyspace, twinKeyspace} {
@@ -246,7 +246,7 @@ func (t *keyspaceUsers) check(n *inprocess.Node, who access.Principal, need acce
 	}
 	t.judge(c, got)
 	if got == denied {
-		t.run.Count("calls of tenants denied", 1)
+		t.run.Count("calls of keyspace users denied", 1)
 	}
 	return got
 }
@@ -267,11 +267,11 @@ func (t *keyspaceUsers) logIn(ctx context.Context, s *rand.Rand, n *inprocess.No
 	resp := &etcdpb.AuthenticateResponse{}
 	if t.check(n, who, access.Need{Permission: access.LogIn}, func() error { return port.Call(ctx, etcdtest.Authenticate, req, resp) }) == admitted {
 		t.remember(who, resp.Token)
-		t.run.Count("logins of tenants", 1)
+		t.run.Count("logins of keyspace users", 1)
 	}
 }
 
-// useKeys has its operations in the branch that is not executed, since the keys of VisitedKeyspace
+// useKeys has its operations in the branch that is not executed, since the keys of visitedKeyspace
 // belong to the visitors.
 func (t *keyspaceUsers) useKeys(ctx context.Context, s *rand.Rand, n *inprocess.Node, c userCredential, open dial.Func) {
 	port := inprocess.DialEtcd(addressOf(n, c.who.At.Keyspace), open)
@@ -287,7 +287,7 @@ func (t *keyspaceUsers) useKeys(ctx context.Context, s *rand.Rand, n *inprocess.
 		}
 		req := &etcdpb.TxnRequest{Failure: []*etcdpb.RequestOp{op}}
 		if t.check(n, c.who, need, func() error { return port.Call(ctx, etcdtest.Txn, req, &etcdpb.Empty{}) }) == admitted {
-			t.run.Count("calls of tenants allowed", 1)
+			t.run.Count("calls of keyspace users allowed", 1)
 		}
 	}
 }

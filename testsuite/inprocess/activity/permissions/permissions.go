@@ -24,12 +24,15 @@ import (
 const Oracle = "permissions"
 
 const (
-	// guardedKeys begins the keys that visitors write. Grants name the keys of VisitedKeyspace with
+	// guardedKeys begins the keys that visitors write. Grants name the keys of visitedKeyspace with
 	// the same prefix, so each grant applies to all front ends.
-	guardedKeys = "etcd/" + inprocess.VisitedKeyspace + "/"
+	guardedKeys = "etcd/" + visitedKeyspace + "/"
 	// callsPerVisitor is about how many calls a visitor and its successors make until healing.
 	callsPerVisitor = 45
 )
+
+// visitedKeyspace is the keyspace of the visitors.
+const visitedKeyspace = "visited"
 
 // guardedZones are the prefixes of those keys. They nest, and one extends another without a slash.
 var guardedZones = []string{guardedKeys + "a/", guardedKeys + "a/x/", guardedKeys + "ab", guardedKeys + "b/"}
@@ -40,7 +43,7 @@ type permissions struct {
 	run           *inprocess.Run
 	admin         *administrator
 	keyspaceUsers *keyspaceUsers
-	// keyspace has the operator's clients of VisitedKeyspace.
+	// keyspace has the operator's clients of visitedKeyspace.
 	keyspace inprocess.EtcdEndpoints
 	// removals is set if the plan removes nodes. A removed node never gets the newest list.
 	removals bool
@@ -98,6 +101,7 @@ const (
 	deniedRetry
 )
 
+// New is part of every secure run.
 func New(r *inprocess.Run) *inprocess.Activity {
 	if r.Cluster.PKI == nil {
 		return nil
@@ -111,9 +115,9 @@ func New(r *inprocess.Run) *inprocess.Activity {
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *inprocess.Node, _ *server.Config) {
 		p.locked(func() { p.line.Started(n.Number) })
 	})
-	r.Cluster.ServeKeyspace(inprocess.VisitedKeyspace)
+	r.Cluster.ServeKeyspace(visitedKeyspace)
 	p.keyspaceUsers = newKeyspaceUsers(p)
-	p.keyspace = r.DialKeyspace(inprocess.VisitedKeyspace)
+	p.keyspace = r.DialKeyspace(visitedKeyspace)
 	return &inprocess.Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart, Monitor: func(ctx context.Context) {
 		<-ctx.Done()
 		p.keyspace.Close()

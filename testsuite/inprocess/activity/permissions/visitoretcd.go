@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// etcdVisitor calls the port of VisitedKeyspace on one node, over either protocol. Its keys are
+// etcdVisitor calls the port of visitedKeyspace on one node, over either protocol. Its keys are
 // named as in grants, which is with guardedKeys in front.
 type etcdVisitor struct {
 	*visitor
@@ -35,7 +35,7 @@ func connectEtcd(v *visitor) ([]action, error) {
 	if v.who.Secret != "" && v.random.IntN(10) == 0 {
 		v.who = access.Principal{} // it has neither a certificate nor a token
 	}
-	e := &etcdVisitor{v, inprocess.DialEtcd(v.node.KeyspaceAddress(inprocess.VisitedKeyspace), v.machine.Dial)}
+	e := &etcdVisitor{v, inprocess.DialEtcd(v.node.KeyspaceAddress(visitedKeyspace), v.machine.Dial)}
 	e.port.Token = v.who.Secret
 	v.closeOnLeaving(func() error {
 		e.port.Close()
@@ -106,7 +106,7 @@ func (e *etcdVisitor) follow(ctx context.Context, c *guardedCall, prefix []byte)
 	e.judge(c, admissionOf(err))
 }
 
-// visitedEtcdKeys returns the keys of VisitedKeyspace, as grants name them.
+// visitedEtcdKeys returns the keys of visitedKeyspace, as grants name them.
 func (p *permissions) visitedEtcdKeys(ctx context.Context) (keys []string, err error) {
 	// A restored keyspace has the keys of another run's visitors.
 	if !p.run.Upgraded() || p.run.BeginsWithRestore() {
