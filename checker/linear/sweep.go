@@ -15,7 +15,8 @@ import (
 // operations, and with few values there are few states. So the sweep processes the calls and
 // returns in order, and maintains the set of states that the register can be in (just-in-time
 // linearization, Lowe 2017, "Testing for linearizability"). An operation takes effect as late as
-// possible, when a return requires it.
+// possible, when a return requires it. Unlike the lazy search, the sweep forgets earlier states, so
+// it refutes a history of a million operations within the default bound on memory.
 //
 // Three rules keep the set small. A read takes effect as soon as the state allows it. An
 // unconditional write may have taken effect unseen directly before another such write, so it then

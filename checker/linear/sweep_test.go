@@ -79,7 +79,8 @@ func TestSweepWithVersionsOnlyRefutes(t *testing.T) {
 func TestFewValuesAreDecided(t *testing.T) {
 	testsize.Require(t, testsize.Full)
 	race.SkipSequential(t)
-	for _, lossy := range []float64{0, 0.02} {
+	// Without lost outcomes, the sweep needs less memory than the lazy search can do with.
+	for lossy, memory := range map[float64]int64{0: 2 << 20, 0.02: linear.DefaultMaxMemory} {
 		h := register(rand.New(rand.NewPCG(7, 7)), 3000, 10, 5, lossy)
 		res := linear.Check(h, linear.Options{})
 		require.Empty(t, res.Findings)
@@ -87,7 +88,7 @@ func TestFewValuesAreDecided(t *testing.T) {
 		at := next(h)
 		bad := get(at+4, at+5, "first", 0)
 		h.Operations = append(h.Operations, put(at, at+1, "first", 0), put(at+2, at+3, "second", 0), bad, get(at+6, at+7, "first", 0))
-		res = linear.Check(h, linear.Options{})
+		res = linear.Check(h, linear.Options{MaxMemory: memory})
 		require.Len(t, res.Findings, 1)
 		require.Equal(t, bad.ID, res.Findings[0].Operation)
 	}
