@@ -48,6 +48,7 @@ var roles = []role{
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
 	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/compat/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
 	{"testsuite/... internal/fields internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
+	{"internal/protosize", "* grpc protobuf", "", false, "its estimate is tested against the decoder of gRPC"},
 	{"internal/schedule", "* protobuf", "", false, "a schedule turns off the random spaces in protobuf's text"},
 	{"...", "*", "", false, "gRPC, protobuf and Pebble can change without the rest: use kv/client, env.Engine or env.FS, or convert at the edge"},
 }

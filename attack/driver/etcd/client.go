@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/internal/rpc"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 var errConflict = driver.Failed(errors.New("a key changed after it was read"), "the comparison of the transaction failed")
@@ -32,18 +33,19 @@ func (c *client) Close() error {
 func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, err error) {
 	switch op.Kind {
 	case driver.Read:
-		var e entry
-		e, err = c.get(ctx, c.rangeRequest(op.Key))
-		result.Found, result.Value = e.modified != 0, e.value
+		var kv *etcdpb.KeyValue
+		kv, err = c.get(ctx, c.rangeRequest(op.Key))
+		result.Found = kv.GetModRevision() != 0
+		result.Value = string(kv.GetValue())
 	case driver.Write:
-		_, err = c.conn.call(ctx, methodPut, putRequest(op.Key, op.Value))
+		err = c.conn.call(ctx, methodPut, putRequest(op.Key, op.Value), &etcdpb.Empty{})
 	case driver.CAS:
-		if err = c.commit(ctx, message{}.ifValue(op.Key, op.From).thenPut(op.Key, op.Value)); err == errConflict {
+		if err = c.putIf(ctx, hasValue(op.Key, op.From), op.Value); err == errConflict {
 			return result, nil
 		}
 		result.Applied = err == nil
 	case driver.Insert:
-		_, err = c.conn.call(ctx, methodPut, putRequest(op.Key+"/"+op.Value, op.Value))
+		err = c.conn.call(ctx, methodPut, putRequest(op.Key+"/"+op.Value, op.Value), &etcdpb.Empty{})
 	case driver.Members:
 		result.Values, err = c.members(ctx, op.Key)
 	case driver.Add:
@@ -65,53 +67,81 @@ func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, er
 }
 
 // rangeRequest returns the request for a read with the consistency of the setting reads.
-func (c *client) rangeRequest(key string) message {
-	m := message{}.text(rangeKey, key)
-	if c.settings.Reads == Serializable {
-		m = m.integer(rangeSerializable, 1)
-	}
-	return m
+func (c *client) rangeRequest(key string) *etcdpb.RangeRequest {
+	return &etcdpb.RangeRequest{Key: []byte(key), Serializable: c.settings.Reads == Serializable}
 }
 
-func (c *client) get(ctx context.Context, request message) (entry, error) {
-	response, err := c.conn.call(ctx, methodRange, request)
-	if err != nil {
-		return entry{}, err
+func putRequest(key, value string) *etcdpb.PutRequest {
+	return &etcdpb.PutRequest{Key: []byte(key), Value: []byte(value)}
+}
+
+func hasValue(key, value string) *etcdpb.Compare {
+	return &etcdpb.Compare{Target: etcdpb.Compare_VALUE, Key: []byte(key), Value: []byte(value)}
+}
+
+func hasRevision(key string, modified int64) *etcdpb.Compare {
+	c := &etcdpb.Compare{Target: etcdpb.Compare_MOD, Key: []byte(key), ModRevision: modified}
+	if modified == 0 { // In etcd's definition the field is part of a oneof, so clients send its 0.
+		const modRevisionTag = 6 << 3
+		c.ProtoReflect().SetUnknown([]byte{modRevisionTag, 0})
 	}
-	return single(response)
+	return c
+}
+
+// single returns the key of a response. A missing key has the revisions 0.
+func single(response *etcdpb.RangeResponse) *etcdpb.KeyValue {
+	if len(response.GetKvs()) == 0 {
+		return &etcdpb.KeyValue{}
+	}
+	return response.Kvs[0]
+}
+
+func (c *client) get(ctx context.Context, request *etcdpb.RangeRequest) (*etcdpb.KeyValue, error) {
+	response := &etcdpb.RangeResponse{}
+	if err := c.conn.call(ctx, methodRange, request, response); err != nil {
+		return nil, err
+	}
+	return single(response), nil
 }
 
 // commit executes a transaction, and returns errConflict if one of its comparisons fails.
-func (c *client) commit(ctx context.Context, request message) error {
-	response, err := c.conn.call(ctx, methodTxn, request)
-	if err == nil && response.get(txnResponseSucceeded).integer == 0 {
+func (c *client) commit(ctx context.Context, request *etcdpb.TxnRequest) error {
+	response := &etcdpb.TxnResponse{}
+	err := c.conn.call(ctx, methodTxn, request, response)
+	if err == nil && !response.Succeeded {
 		return errConflict
 	}
 	return err
 }
 
+// putIf commits a put of the key of a comparison.
+func (c *client) putIf(ctx context.Context, condition *etcdpb.Compare, value string) error {
+	put := &etcdpb.RequestOp{RequestPut: putRequest(string(condition.Key), value)}
+	return c.commit(ctx, &etcdpb.TxnRequest{Compare: []*etcdpb.Compare{condition}, Success: []*etcdpb.RequestOp{put}})
+}
+
 func (c *client) members(ctx context.Context, key string) (values []string, err error) {
-	// The character after "/" is "0".
-	response, err := c.conn.call(ctx, methodRange, c.rangeRequest(key+"/").text(rangeEnd, key+"0"))
-	if err != nil {
+	request := c.rangeRequest(key + "/")
+	request.RangeEnd = []byte(key + "0") // The character after "/" is "0".
+	response := &etcdpb.RangeResponse{}
+	if err := c.conn.call(ctx, methodRange, request, response); err != nil {
 		return nil, err
 	}
-	found, err := entries(response)
-	for _, e := range found {
-		values = append(values, e.value)
+	for _, kv := range response.Kvs {
+		values = append(values, string(kv.Value))
 	}
-	return values, err
+	return values, nil
 }
 
 func (c *client) count(ctx context.Context, key string) (count, modified int64, err error) {
-	e, err := c.get(ctx, c.rangeRequest(key))
-	if err != nil || e.modified == 0 {
+	kv, err := c.get(ctx, c.rangeRequest(key))
+	if err != nil || kv.ModRevision == 0 {
 		return 0, 0, err
 	}
-	if count, err = strconv.ParseInt(e.value, 10, 64); err != nil {
-		return 0, 0, fmt.Errorf("the counter is not an integer: %.80q", e.value)
+	if count, err = strconv.ParseInt(string(kv.Value), 10, 64); err != nil {
+		return 0, 0, fmt.Errorf("the counter is not an integer: %.80q", kv.Value)
 	}
-	return count, e.modified, nil
+	return count, kv.ModRevision, nil
 }
 
 func (c *client) add(ctx context.Context, key string, delta int64) error {
@@ -119,7 +149,7 @@ func (c *client) add(ctx context.Context, key string, delta int64) error {
 	if err != nil {
 		return driver.Unsent(err)
 	}
-	return c.commit(ctx, message{}.ifRevision(key, modified).thenPut(key, strconv.FormatInt(count+delta, 10)))
+	return c.putIf(ctx, hasRevision(key, modified), strconv.FormatInt(count+delta, 10))
 }
 
 // txn reads all keys at one revision, evaluates the steps, and commits their writes (ETCDAPI-2). A
@@ -138,26 +168,26 @@ func (c *client) txn(ctx context.Context, steps []driver.Step) ([]driver.Step, e
 	steps = slices.Clone(steps)
 	written := map[string]bool{}
 	for i, step := range steps {
-		e := snapshot[step.Key]
+		kv := snapshot[step.Key]
 		switch step.Kind {
 		case driver.StepRead:
-			steps[i].Values = slices.Collect(strings.FieldsSeq(e.value))
+			steps[i].Values = slices.Collect(strings.FieldsSeq(string(kv.Value)))
 			continue
 		case driver.StepAppend:
-			e.value += step.Value + " "
+			kv.Value = append(kv.Value, step.Value+" "...)
 		case driver.StepWrite:
-			e.value = step.Value + " "
+			kv.Value = []byte(step.Value + " ")
 		}
-		snapshot[step.Key], written[step.Key] = e, true
+		written[step.Key] = true
 	}
 	if len(written) == 0 {
 		return steps, nil
 	}
-	var request message
+	request := &etcdpb.TxnRequest{}
 	for _, key := range keys {
-		request = request.ifRevision(key, snapshot[key].modified)
+		request.Compare = append(request.Compare, hasRevision(key, snapshot[key].ModRevision))
 		if written[key] {
-			request = request.thenPut(key, snapshot[key].value)
+			request.Success = append(request.Success, &etcdpb.RequestOp{RequestPut: putRequest(key, string(snapshot[key].Value))})
 		}
 	}
 	if err := c.commit(ctx, request); err != nil {
@@ -166,24 +196,22 @@ func (c *client) txn(ctx context.Context, steps []driver.Step) ([]driver.Step, e
 	return steps, nil
 }
 
-func (c *client) snapshot(ctx context.Context, keys []string) (map[string]entry, error) {
-	var request message
+func (c *client) snapshot(ctx context.Context, keys []string) (map[string]*etcdpb.KeyValue, error) {
+	request := &etcdpb.TxnRequest{}
 	for _, key := range keys {
-		request = request.thenRange(c.rangeRequest(key))
+		request.Success = append(request.Success, &etcdpb.RequestOp{RequestRange: c.rangeRequest(key)})
 	}
-	response, err := c.conn.call(ctx, methodTxn, request)
-	if err != nil {
+	response := &etcdpb.TxnResponse{}
+	if err := c.conn.call(ctx, methodTxn, request, response); err != nil {
 		return nil, err
 	}
-	reads := response.all(txnResponseResponses)
+	reads := response.Responses
 	if len(reads) != len(keys) {
 		return nil, fmt.Errorf("a transaction returned %d responses for %d reads", len(reads), len(keys))
 	}
-	snapshot := map[string]entry{}
+	snapshot := map[string]*etcdpb.KeyValue{}
 	for i, key := range keys {
-		if snapshot[key], err = singleInTxn(reads[i]); err != nil {
-			return nil, err
-		}
+		snapshot[key] = single(reads[i].ResponseRange)
 	}
 	return snapshot, nil
 }

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,28 +17,40 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/internal/rpc"
+	"github.com/holdfastdb/holdfast/internal/protosize"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
-const maxResponse = 64 << 20
+// The methods that the driver calls.
+const (
+	methodRange     = "/etcdserverpb.KV/Range"
+	methodPut       = "/etcdserverpb.KV/Put"
+	methodTxn       = "/etcdserverpb.KV/Txn"
+	methodGrant     = "/etcdserverpb.Lease/LeaseGrant"
+	methodRevoke    = "/etcdserverpb.Lease/LeaseRevoke"
+	methodKeepAlive = "/etcdserverpb.Lease/LeaseKeepAlive"
+	methodStatus    = "/etcdserverpb.Maintenance/Status"
+	methodLock      = "/v3lockpb.Lock/Lock"
+	methodUnlock    = "/v3lockpb.Lock/Unlock"
+)
 
-// codec passes encoded messages through gRPC, and encodes the messages of an rpc.Request.
+// A response has at most maxResponse bytes, and its decoded elements take at most maxElements
+// more. That is enough for a million keys.
+const maxResponse, maxElements = 64 << 20, 160 << 20
+
+// codec is protobuf with the bound maxElements.
 type codec struct{}
 
 func (codec) Name() string { return "proto" }
 
-func (codec) Marshal(v any) ([]byte, error) {
-	if m, encoded := v.(*message); encoded {
-		return *m, nil
-	}
-	return proto.Marshal(v.(proto.Message))
-}
+func (codec) Marshal(v any) ([]byte, error) { return proto.Marshal(v.(proto.Message)) }
 
 func (codec) Unmarshal(data []byte, v any) error {
-	if m, encoded := v.(*message); encoded {
-		*m = bytes.Clone(data)
-		return nil
+	m := v.(proto.Message)
+	if _, err := protosize.Elements(m, data, maxElements); err != nil {
+		return err
 	}
-	return proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, v.(proto.Message))
+	return proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
 }
 
 // conn is the connection of a client to its node. Operations and keep-alives use it concurrently.
@@ -133,17 +144,16 @@ func (c *conn) handshakeError(socket net.Conn) error {
 	return fmt.Errorf("%s did not complete the gRPC handshake", c.address)
 }
 
-// call makes a unary call, and decodes the top level of the response.
-func (c *conn) call(ctx context.Context, method string, request message) (fields, error) {
+// call makes a unary call.
+func (c *conn) call(ctx context.Context, method string, request, response proto.Message) error {
 	cc, err := c.ready(ctx)
 	if err != nil {
-		return nil, driver.Unsent(err)
+		return driver.Unsent(err)
 	}
-	var response message
-	if err := cc.Invoke(ctx, method, &request, &response); err != nil {
-		return nil, classify(status.Convert(err), c.failed)
+	if err := cc.Invoke(ctx, method, request, response); err != nil {
+		return classify(status.Convert(err), c.failed)
 	}
-	return response.decode()
+	return nil
 }
 
 // perform performs a request of the workload etcd.
@@ -167,8 +177,8 @@ func (c *conn) keepAlive(ctx context.Context, lease int64) {
 		return
 	}
 	stream, err := cc.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, methodKeepAlive)
-	if m := (message{}).integer(leaseID, lease); err == nil && stream.SendMsg(&m) == nil {
-		_ = stream.RecvMsg(new(message))
+	if err == nil && stream.SendMsg(&etcdpb.LeaseRequest{ID: lease}) == nil {
+		_ = stream.RecvMsg(&etcdpb.Empty{})
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package etcd is the driver for the gRPC API of etcd 3. It encodes the few messages that it needs
+// Package etcd is the driver for the gRPC API of etcd 3. It sends the messages of kv/etcdpb
 // itself, so that neither etcd's client library nor its retries stand between the test and the
 // server.
 //

@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"net"
 	"path"
@@ -13,9 +15,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/internal/drivertest"
+	"github.com/holdfastdb/holdfast/internal/protosize"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 var acquire, release = driver.Op{Kind: driver.Acquire, Key: "l"}, driver.Op{Kind: driver.Release, Key: "l"}
@@ -56,24 +61,24 @@ type fake struct {
 	dial    drivertest.Server
 }
 
-func newFake(t *testing.T, handle func(method string, request fields) (message, error)) *fake {
+func newFake(t *testing.T, handle func(method string, request *etcdpb.RangeRequest) (proto.Message, error)) *fake {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	f := &fake{dial: drivertest.Listening(l)}
 	f.server = grpc.NewServer(grpc.ForceServerCodec(codec{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
-		var m message
-		if err := stream.RecvMsg(&m); err != nil {
+		method, _ := grpc.MethodFromServerStream(stream)
+		request := &etcdpb.RangeRequest{} // Of other requests, only the fields that fit are decoded.
+		if err := stream.RecvMsg(request); err != nil {
 			return err
 		}
-		method, _ := grpc.MethodFromServerStream(stream)
 		f.mu.Lock()
 		f.methods = append(f.methods, path.Base(method))
 		f.mu.Unlock()
-		request, _ := m.decode()
-		if m, err = handle(method, request); err != nil {
+		response, err := handle(method, request)
+		if err != nil {
 			return err
 		}
-		return stream.SendMsg(&m)
+		return stream.SendMsg(cmp.Or[proto.Message](response, &etcdpb.Empty{}))
 	}))
 	go func() { _ = f.server.Serve(l) }()
 	t.Cleanup(f.server.Stop)
@@ -100,13 +105,13 @@ func TestOutcomes(t *testing.T) {
 		{drivertest.Write, codes.Unimplemented, "unknown service", "fatal"},
 		{add, codes.Unavailable, "etcdserver: request timed out", "failed"},
 	} {
-		f := newFake(t, func(string, fields) (message, error) { return nil, status.Error(c.code, c.text) })
+		f := newFake(t, func(string, *etcdpb.RangeRequest) (proto.Message, error) { return nil, status.Error(c.code, c.text) })
 		drivertest.Open(t, &Driver{Failed: []string{"no leader"}}, drivertest.Env(f.dial)).Expect(c.op, c.outcome, c.text)
 		require.Len(t, strings.Fields(f.called()), 1, "DRIVER-1")
 	}
 	drivertest.Open(t, &Driver{}, drivertest.Env(drivertest.Down)).Expect(drivertest.Write, "failed", "refused")
 
-	f := newFake(t, func(string, fields) (message, error) { return nil, nil })
+	f := newFake(t, func(string, *etcdpb.RangeRequest) (proto.Message, error) { return nil, nil })
 	drivertest.Open(t, &Driver{}, drivertest.Env(f.dial)).Expect(add, "failed", "changed after it was read")
 	require.Equal(t, "Range Txn", f.called(), "ETCDAPI-2")
 }
@@ -114,7 +119,7 @@ func TestOutcomes(t *testing.T) {
 // ETCDAPI-1
 func TestBrokenConnectionIsUnknownAndReplaced(t *testing.T) {
 	sockets := make(chan net.Conn, 2)
-	f := newFake(t, func(method string, _ fields) (message, error) {
+	f := newFake(t, func(method string, _ *etcdpb.RangeRequest) (proto.Message, error) {
 		if method == methodPut {
 			(<-sockets).Close()
 		}
@@ -131,9 +136,9 @@ func TestBrokenConnectionIsUnknownAndReplaced(t *testing.T) {
 }
 
 func TestSerializableReads(t *testing.T) {
-	f := newFake(t, func(_ string, request fields) (message, error) {
-		value := []string{Linearizable, Serializable}[request.get(rangeSerializable).integer]
-		return message{}.nested(rangeResponseKVs, message{}.integer(kvModRevision, 1).text(kvValue, value)), nil
+	f := newFake(t, func(_ string, request *etcdpb.RangeRequest) (proto.Message, error) {
+		value := map[bool]string{false: Linearizable, true: Serializable}[request.Serializable]
+		return &etcdpb.RangeResponse{Kvs: []*etcdpb.KeyValue{{ModRevision: 1, Value: []byte(value)}}}, nil
 	})
 	for _, reads := range []string{Linearizable, Serializable} {
 		require.Equal(t, reads, drivertest.Open(t, &Driver{Reads: reads}, drivertest.Env(f.dial)).Must(drivertest.Read).Value)
@@ -142,11 +147,11 @@ func TestSerializableReads(t *testing.T) {
 
 // ETCDAPI-3
 func TestLeaseIsKeptAliveUntilRelease(t *testing.T) {
-	f := newFake(t, func(method string, _ fields) (message, error) {
-		return map[string]message{
-			methodGrant: message{}.integer(grantResponseID, 7),
-			methodLock:  message{}.text(lockResponseKey, "l/7"),
-			methodRange: message{}.nested(rangeResponseKVs, message{}.integer(kvCreateRevision, 42)),
+	f := newFake(t, func(method string, _ *etcdpb.RangeRequest) (proto.Message, error) {
+		return map[string]proto.Message{
+			methodGrant: &etcdpb.LeaseResponse{ID: 7},
+			methodLock:  &etcdpb.LockResponse{Key: []byte("l/7")},
+			methodRange: &etcdpb.RangeResponse{Kvs: []*etcdpb.KeyValue{{CreateRevision: 42}}},
 		}[method], nil
 	})
 	c := drivertest.Open(t, &Driver{TTL: time.Second}, drivertest.Env(f.dial))
@@ -162,19 +167,13 @@ func TestValidate(t *testing.T) {
 	require.ErrorContains(t, new(Driver).Validate(nil, []driver.Kind{"echo"}), `cannot perform the operation "echo"`)
 }
 
-// Any response is decoded without a panic, and any value survives encoding.
-func FuzzDecode(f *testing.F) {
-	f.Add([]byte(message{}.nested(opRange, message{}.nested(rangeResponseKVs, message{}.text(kvValue, "v")))))
-	f.Add([]byte{0x12, 0xff})
-	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _ = singleInTxn(data)
-		e, err := singleInTxn(message{}.nested(opRange, message{}.nested(rangeResponseKVs, message{}.nested(kvValue, data))))
-		require.NoError(t, err)
-		require.Equal(t, string(data), e.value)
-	})
+func TestResponseOfTooManyKeysIsNotDecoded(t *testing.T) {
+	const emptyKey = "\x12\x00"
+	require.NoError(t, codec{}.Unmarshal(bytes.Repeat([]byte(emptyKey), 1_000_000), &etcdpb.RangeResponse{}))
+	require.ErrorIs(t, codec{}.Unmarshal(bytes.Repeat([]byte(emptyKey), 2_000_000), &etcdpb.RangeResponse{}), protosize.ErrElements)
 }
 
 func TestTLS(t *testing.T) {
-	f := newFake(t, func(string, fields) (message, error) { return nil, nil })
+	f := newFake(t, func(string, *etcdpb.RangeRequest) (proto.Message, error) { return nil, nil })
 	drivertest.TLS(t, f.dial, func(settings *driver.TLS) driver.Driver { return &Driver{TLS: settings} })
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 // digestPage is the number of keys in one read of a digest, unless their values are too large.
@@ -21,12 +21,11 @@ func (d *Driver) IsLeader(ctx context.Context, env driver.Env) (bool, error) {
 		return false, err
 	}
 	defer c.close()
-	response, err := c.call(ctx, methodStatus, nil)
-	if err != nil {
+	status := &etcdpb.StatusResponse{}
+	if err := c.call(ctx, methodStatus, &etcdpb.Empty{}, status); err != nil {
 		return false, err
 	}
-	leader := response.get(statusResponseLeader).integer
-	return leader != 0 && leader == inHeader(response, headerMemberID), nil
+	return status.Leader != 0 && status.Leader == status.Header.GetMemberId(), nil
 }
 
 // Digest implements driver.Digester. It covers the revision, and all fields of all keys.
@@ -37,39 +36,28 @@ func (d *Driver) Digest(ctx context.Context, env driver.Env) (shard, digest stri
 	}
 	defer c.close()
 	// A member answers a linearizable read only when it has caught up.
-	response, err := c.call(ctx, methodRange, message{}.text(rangeKey, "\x00"))
-	if err != nil {
+	page := &etcdpb.RangeResponse{}
+	if err := c.call(ctx, methodRange, &etcdpb.RangeRequest{Key: []byte{0}}, page); err != nil {
 		return "", "", err
 	}
-	revision := inHeader(response, headerRevision)
-	hash, keys, limit := sha256.New(), 0, int64(digestPage)
-	for from, more := "\x00", true; more; {
-		page := message{}.text(rangeKey, from).text(rangeEnd, "\x00").integer(rangeLimit, limit)
-		response, err := c.call(ctx, methodRange, page.integer(rangeRevision, revision).integer(rangeSerializable, 1))
-		if hasCode(err, codes.ResourceExhausted) && limit > 1 {
-			limit /= 2
+	revision := page.Header.GetRevision()
+	next := &etcdpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: digestPage, Revision: revision, Serializable: true}
+	hash, keys := sha256.New(), 0
+	for more := true; more; {
+		err := c.call(ctx, methodRange, next, page)
+		if hasCode(err, codes.ResourceExhausted) && next.Limit > 1 {
+			next.Limit /= 2
 			continue
 		}
 		if err != nil {
 			return "", "", err
 		}
-		kvs := response.all(rangeResponseKVs)
-		for _, encoded := range kvs {
-			kv, err := encoded.decode()
-			if err != nil {
-				return "", "", err
-			}
-			fmt.Fprintf(hash, "%x\n", []byte(encoded))
-			from = string(kv.get(kvKey).bytes) + "\x00"
+		for _, kv := range page.Kvs {
+			fmt.Fprintf(hash, "%x %x %d %d %d %d\n", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+			next.Key = append(kv.Key, 0)
 		}
-		keys += len(kvs)
-		more = len(kvs) > 0 && response.get(rangeResponseMore).integer != 0
+		keys += len(page.Kvs)
+		more = len(page.Kvs) > 0 && page.More
 	}
 	return "", fmt.Sprintf("revision %d, %d keys with the hash %.6x", revision, keys, hash.Sum(nil)), nil
-}
-
-// inHeader returns a field of the header of a response, or 0.
-func inHeader(response fields, field protowire.Number) int64 {
-	header, _ := response.get(responseHeader).bytes.decode()
-	return header.get(field).integer
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
 const defaultTTL = 2 * time.Second
@@ -24,11 +25,10 @@ type lease struct {
 
 func (c *client) grant(ctx context.Context) (*lease, error) {
 	ttl := cmp.Or(c.settings.TTL, defaultTTL)
-	response, err := c.conn.call(ctx, methodGrant, message{}.integer(grantTTL, int64(ttl/time.Second)))
-	if err != nil {
+	granted := &etcdpb.LeaseResponse{}
+	if err := c.conn.call(ctx, methodGrant, &etcdpb.LeaseGrantRequest{TTL: int64(ttl / time.Second)}, granted); err != nil {
 		return nil, err
 	}
-	id := response.get(grantResponseID).integer
 	alive, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -41,12 +41,12 @@ func (c *client) grant(ctx context.Context) (*lease, error) {
 				return
 			case <-ticker.C:
 				attempt, end := context.WithTimeout(alive, ttl)
-				c.conn.keepAlive(attempt, id)
+				c.conn.keepAlive(attempt, granted.ID)
 				end()
 			}
 		}
 	}()
-	return &lease{id: id, stop: func() { cancel(); <-done }}, nil
+	return &lease{id: granted.ID, stop: func() { cancel(); <-done }}, nil
 }
 
 func (c *client) acquire(ctx context.Context, name string) (driver.Result, error) {
@@ -82,21 +82,21 @@ func (c *client) lock(ctx context.Context, name string, l *lease) (token int64, 
 		wait, cancel = context.WithTimeout(ctx, time.Until(deadline)/4*3)
 		defer cancel()
 	}
-	response, err := c.conn.call(wait, methodLock, message{}.text(lockName, name).integer(lockLease, l.id))
-	if err != nil {
+	locked := &etcdpb.LockResponse{}
+	if err := c.conn.call(wait, methodLock, &etcdpb.LockRequest{Name: []byte(name), Lease: l.id}, locked); err != nil {
 		// The server has the same deadline, and may report it first, with one of several codes.
 		if deadline, ok := wait.Deadline(); ok && !time.Now().Before(deadline) || hasCode(err, codes.DeadlineExceeded) {
 			return 0, nil
 		}
 		return 0, err
 	}
-	l.key = string(response.get(lockResponseKey).bytes)
-	e, err := c.get(ctx, message{}.text(rangeKey, l.key))
+	l.key = string(locked.Key)
+	kv, err := c.get(ctx, &etcdpb.RangeRequest{Key: locked.Key})
 	if err != nil {
 		// The lock was acquired, so the error must not remain definite.
 		return 0, fmt.Errorf("reading the key of the lock: %v", err)
 	}
-	return e.created, nil
+	return kv.CreateRevision, nil
 }
 
 // release unlocks, and revokes the lease. If that fails, the lease is left to expire.
@@ -108,11 +108,11 @@ func (c *client) release(ctx context.Context) error {
 	c.lease = nil
 	l.stop()
 	if l.key != "" {
-		if _, err := c.conn.call(ctx, methodUnlock, message{}.text(unlockKey, l.key)); err != nil {
+		if err := c.conn.call(ctx, methodUnlock, &etcdpb.UnlockRequest{Key: []byte(l.key)}, &etcdpb.Empty{}); err != nil {
 			return err
 		}
 	}
-	_, err := c.conn.call(ctx, methodRevoke, message{}.integer(leaseID, l.id))
+	err := c.conn.call(ctx, methodRevoke, &etcdpb.LeaseRequest{ID: l.id}, &etcdpb.Empty{})
 	// After Unlock the lock is free, whatever becomes of the lease.
 	if l.key != "" || hasCode(err, codes.NotFound) {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/protosize"
 	"github.com/holdfastdb/holdfast/internal/stack"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -69,8 +70,8 @@ func (c *call) decode(data mem.BufferSlice, into proto.Message) error {
 	}
 	whole := dial.Contiguous(data)
 	defer whole.Free()
-	elements, err := layoutOf(into).elements(whole.ReadOnlyData(), c.limits.Elements, 0)
-	if errors.Is(err, errElements) {
+	elements, err := protosize.Elements(into, whole.ReadOnlyData(), c.limits.Elements)
+	if errors.Is(err, protosize.ErrElements) {
 		return in.invalid("the message has too many requests, operations or keys: split it into several messages")
 	}
 	if err == nil {

@@ -1,4 +1,4 @@
-package intake
+package protosize
 
 import (
 	"encoding/binary"
@@ -11,10 +11,16 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-var (
-	errMalformed = errors.New("it is not a valid protobuf message")
-	errElements  = errors.New("it has too many elements")
-)
+// ErrElements says that the elements of a message would take more memory than the limit.
+var ErrElements = errors.New("it has too many elements")
+
+var errMalformed = errors.New("it is not a valid protobuf message")
+
+// Elements returns the memory that decoding data into m takes in addition to its length. It
+// allocates nothing, and stops with ErrElements above limit.
+func Elements(m proto.Message, data []byte, limit int) (int, error) {
+	return layoutOf(m).elements(data, limit, 0)
+}
 
 const (
 	// The memory of one list element without its content, with some room for the list to grow.
@@ -73,7 +79,7 @@ func newFieldLayout(m protoreflect.Message, f protoreflect.FieldDescriptor, seen
 	var nested protoreflect.Message
 	switch {
 	case f.IsMap():
-		panic("intake: INTAKE-4: no layout for the map " + f.FullName())
+		panic("protosize: no layout for the map " + f.FullName())
 	case f.Message() != nil && f.IsList():
 		nested = m.NewField(f).List().NewElement().Message()
 	case f.Message() != nil:
@@ -89,8 +95,6 @@ func newFieldLayout(m protoreflect.Message, f protoreflect.FieldDescriptor, seen
 	return fieldLayout{element: pointerBytes + size, nested: newLayout(nested, seen)}
 }
 
-// elements returns the memory that decoding data takes in addition to its length. It allocates
-// nothing, and stops with errElements above limit.
 func (l *layout) elements(data []byte, limit, depth int) (memory int, err error) {
 	if depth > maxDepth {
 		return 0, errMalformed
@@ -117,7 +121,7 @@ func (l *layout) elements(data []byte, limit, depth int) (memory int, err error)
 			memory += f.element
 		}
 		if memory > limit {
-			return 0, errElements
+			return 0, ErrElements
 		}
 	}
 	return memory, nil

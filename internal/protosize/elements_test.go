@@ -1,4 +1,4 @@
-package intake
+package protosize
 
 import (
 	"bytes"
@@ -63,14 +63,14 @@ func TestEstimateCoversEveryList(t *testing.T) {
 			for name, data := range floods(input, n) {
 				lists++
 				m := kind.New().Interface()
-				estimate, err := layoutOf(m).elements(data, math.MaxInt, 0)
+				estimate, err := Elements(m, data, math.MaxInt)
 				require.NoError(t, err, name)
 				before := liveHeap()
 				require.NoError(t, dial.Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(data)}, m), name)
 				require.LessOrEqual(t, liveHeap()-before, (estimate+len(data))*9/8, name) // Go rounds sizes up by an eighth at most
 				runtime.KeepAlive(m)
-				_, err = layoutOf(m).elements(data, n, 0)
-				require.ErrorIs(t, err, errElements, name)
+				_, err = Elements(m, data, n)
+				require.ErrorIs(t, err, ErrElements, name)
 			}
 		}
 	}
@@ -87,13 +87,13 @@ func FuzzElements(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		batch := &kvpb.RequestBatch{}
-		estimate, err := layoutOf(batch).elements(data, math.MaxInt, 0)
+		estimate, err := Elements(batch, data, math.MaxInt)
 		if err == nil && batch.UnmarshalVT(data) == nil {
 			require.GreaterOrEqual(t, estimate, 200*len(batch.Requests))
 		}
 		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, batch) == nil {
 			known, _ := proto.Marshal(batch)
-			_, err = layoutOf(batch).elements(known, math.MaxInt, 0)
+			_, err = Elements(batch, known, math.MaxInt)
 			require.NoError(t, err)
 		}
 	})
@@ -105,7 +105,7 @@ func BenchmarkElements(b *testing.B) {
 	data, _ := proto.Marshal(&kvpb.RequestBatch{Requests: slices.Repeat([]*kvpb.Request{put}, 100)})
 	b.Run("estimate", func(b *testing.B) {
 		for b.Loop() {
-			_, _ = layoutOf(&kvpb.RequestBatch{}).elements(data, math.MaxInt, 0)
+			_, _ = Elements(&kvpb.RequestBatch{}, data, math.MaxInt)
 		}
 	})
 	b.Run("decode", func(b *testing.B) {
