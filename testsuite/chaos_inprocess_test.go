@@ -30,7 +30,7 @@ var checks = []string{
 	"invalid requests rejected",
 	"increments confirmed by a node that was stopped", "metrics checked", "statuses checked", "nodes that released all memory",
 	"nodes whose settings were checked", "data directories verified", "recoveries checked", "clusters recovered",
-	"writes that had to survive a recovery", plan.CounterTriggered, "etcd responses checked", "etcd watches checked",
+	"writes that had to survive a recovery", plan.CounterTriggered,
 	"clusters at the highest feature level", "upgrades confirmed", "calls abandoned on open connections",
 	"calls while permissions changed", "changes of health seen", "connections broken at a random byte",
 	"connections that were slow to open", "connections timed out", "leaders seen", "log entries compared",

@@ -98,8 +98,8 @@ func (r *Run) DrawTransport(c *etcdtest.Client, n *Node, name string) {
 // KeyspaceHistory is what the clients of a keyspace know about it at their end.
 type KeyspaceHistory struct {
 	Name string
-	// Models explain all responses. One of them has the true history.
-	Models []*etcdmodel.Model
-	// SeenBefore returns a revision that the keyspace had reached before a time. It may be nil.
+	// Model has executed all writes.
+	Model *etcdmodel.Model
+	// SeenBefore returns a revision that the keyspace had reached before a time.
 	SeenBefore func(time.Time) int64
 }

@@ -16,7 +16,6 @@ func All() []inprocess.NamedActivity {
 		{Name: "slow-connections", New: connections.NewSlowOpening},
 		{Name: "monitoring", New: operations.NewMonitoring},
 		{Name: "mistakes", New: connections.NewMistakes},
-		{Name: "etcd", New: etcdapi.NewSequential},
 		{Name: "etcd-crowd", New: etcdapi.NewCrowd},
 		{Name: "etcd-locks", New: etcdapi.NewLocks},
 		{Name: "outage", New: connections.NewOutage},

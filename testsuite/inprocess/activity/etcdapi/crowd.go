@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -21,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
+	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/etcddialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -50,6 +52,8 @@ type etcdCrowd struct {
 	recorder  *etcdWatch
 	watches   []*etcdWatch
 	snapshots snapshotJob
+	// sentLarge is set once a request has exceeded etcd's default size.
+	sentLarge atomic.Bool
 	// done is closed when the clients have made their calls, which stop ends early.
 	done    chan struct{}
 	stopped context.Context
@@ -89,6 +93,7 @@ func NewCrowd(r *inprocess.Run) *inprocess.Activity {
 		return nil
 	}
 	r.Cluster.ServeKeyspace(CrowdedKeyspace)
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *inprocess.Node, cfg *server.Config) { cfg.EtcdRequests = etcdLimits(r, n) })
 	c := &etcdCrowd{
 		run: r, endpoints: r.DialKeyspace(CrowdedKeyspace), recorder: &etcdWatch{req: AllChanges(2)},
 		done: make(chan struct{}),
@@ -254,10 +259,15 @@ func (c *crowdClient) put(ctx context.Context, key string, lease int64, other *e
 		err = c.call(ctx, etcdtest.Put, op.RequestPut, response.ResponsePut)
 	} else {
 		response.ResponseTxn = &etcdpb.TxnResponse{}
+		c.enlarge(op.RequestTxn)
 		err = c.call(ctx, etcdtest.Txn, op.RequestTxn, response.ResponseTxn)
 	}
+	outcome := OutcomeOf(err)
+	if other != nil && c.checkLimits(op.RequestTxn, err) {
+		outcome = history.Failed
+	}
 	c.locked(func() {
-		c.calls = append(c.calls, etcdcheck.Call{Op: op, Outcome: OutcomeOf(err), Response: response})
+		c.calls = append(c.calls, etcdcheck.Call{Op: op, Outcome: outcome, Response: response})
 	})
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/checker/etcdmodel"
-	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/etcd"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	bounds "github.com/holdfastdb/holdfast/kv/keyspace"
@@ -25,24 +24,24 @@ func etcdLimits(r *inprocess.Run, n *inprocess.Node) etcd.RequestLimits {
 	}
 }
 
-// enlarge takes some transactions beyond etcd's default limits.
-func (e *etcdClients) enlarge(txn *etcdpb.TxnRequest) {
-	if txn == nil || e.sizes.IntN(8) != 0 {
-		return
+// enlarge takes some transactions beyond etcd's default limits. A large value is in the branch that
+// is not executed, so it goes through the log, but does not slow down the rest of the run.
+func (c *crowdClient) enlarge(txn *etcdpb.TxnRequest) {
+	s := c.draw.Rand
+	switch {
+	case s.IntN(8) != 0:
+	case s.IntN(4) != 0 || c.sentLarge.Swap(true):
+		c.draw.Widen(txn)
+	default:
+		large := &etcdpb.PutRequest{Key: []byte("absent"), Value: make([]byte, bounds.PortableCommand)}
+		txn.Failure = append(txn.Failure, &etcdpb.RequestOp{RequestPut: large})
 	}
-	if e.sentLarge || e.sizes.IntN(4) != 0 {
-		etcdmodel.Generator{Rand: e.sizes}.Widen(txn)
-		return
-	}
-	// The value of a comparison goes through the log, but does not slow down the rest of the run.
-	e.sentLarge = true
-	txn.Compare = append(txn.Compare, &etcdpb.Compare{Key: []byte("absent"), Value: make([]byte, bounds.PortableCommand)})
 }
 
 // checkLimits requires that the node of the last call has applied its own limits to a transaction.
-// It reports whether the call was refused for its size, which the model knows nothing about.
-func (e *etcdClients) checkLimits(txn *etcdpb.TxnRequest, err error) (refused bool) {
-	limits := etcdLimits(e.run, e.node)
+// It reports whether the call was refused for its size.
+func (c *crowdClient) checkLimits(txn *etcdpb.TxnRequest, err error) (refused bool) {
+	limits := etcdLimits(c.run, c.run.Cluster.Node(c.node))
 	size := proto.Size(txn)
 	width := etcdmodel.Width(txn)
 	raised := size > bounds.DefaultRequest || width > bounds.DefaultTxnOps
@@ -51,7 +50,7 @@ func (e *etcdClients) checkLimits(txn *etcdpb.TxnRequest, err error) (refused bo
 	case err == nil:
 		correct = size <= limits.Bytes && width <= limits.TxnOps
 		if raised {
-			e.run.Count("etcd requests beyond the default limits", 1)
+			c.run.Count("etcd requests beyond the default limits", 1)
 		}
 	case text == "etcdserver: request is too large":
 		correct = size > limits.Bytes
@@ -63,7 +62,7 @@ func (e *etcdClients) checkLimits(txn *etcdpb.TxnRequest, err error) (refused bo
 		return false
 	}
 	if !correct {
-		e.run.Report(verdict.Violationf(Oracle, "limits", "a node with the limits %+v answered %d bytes and %d operations with the error %v", limits, size, width, err))
+		c.violate("limits", "a node with the limits %+v answered %d bytes and %d operations with the error %v", limits, size, width, err)
 	}
 	return err != nil
 }

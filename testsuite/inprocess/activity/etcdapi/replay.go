@@ -49,7 +49,7 @@ func (c *etcdCrowd) finish(ctx context.Context) error {
 	if m := c.check(); m != nil {
 		c.snapshots.compare(m)
 		m.Apply(&etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: c.compacted}})
-		c.run.Histories = append(c.run.Histories, inprocess.KeyspaceHistory{Name: CrowdedKeyspace, Models: []*etcdmodel.Model{m}, SeenBefore: c.seenBefore})
+		c.run.Histories = append(c.run.Histories, inprocess.KeyspaceHistory{Name: CrowdedKeyspace, Model: m, SeenBefore: c.seenBefore})
 	}
 	return c.snapshots.moveBack(ctx)
 }

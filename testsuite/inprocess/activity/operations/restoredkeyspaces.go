@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/checker/etcdmodel"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -30,8 +29,8 @@ func checkRestoredKeyspace(ctx context.Context, r *inprocess.Run, k inprocess.Ke
 	h := restoredKeyspace{port, func(format string, args ...any) {
 		r.Report(verdict.Violationf(backups.Oracle, "keyspaces", "the restored keyspace %s %s", k.Name, fmt.Sprintf(format, args...)))
 	}}
-	saved, m := r.Backup.Revision(k.Name), k.Models[0]
-	if k.SeenBefore != nil && saved < k.SeenBefore(r.Backup.Began) {
+	saved, m := r.Backup.Revision(k.Name), k.Model
+	if saved < k.SeenBefore(r.Backup.Began) {
 		h.violate("was saved at revision %d, but had reached %d before the backup", saved, k.SeenBefore(r.Backup.Began))
 	}
 	if saved == 1 {
@@ -43,10 +42,7 @@ func checkRestoredKeyspace(ctx context.Context, r *inprocess.Run, k inprocess.Ke
 	}
 	mayHaveExpired := func(kv *etcdpb.KeyValue) bool { return bytes.HasPrefix(kv.Key, []byte(etcdapi.ShortLivedKeys)) }
 	got = slices.DeleteFunc(got, mayHaveExpired)
-	explains := func(m *etcdmodel.Model) bool {
-		return etcdapi.EqualMessages(got, slices.DeleteFunc(etcdapi.KeysAt(m, saved), mayHaveExpired))
-	}
-	if !slices.ContainsFunc(k.Models, explains) {
+	if !etcdapi.EqualMessages(got, slices.DeleteFunc(etcdapi.KeysAt(m, saved), mayHaveExpired)) {
 		h.violate("has %v, but at revision %d the model has %v", got, saved, etcdapi.KeysAt(m, saved))
 	}
 	r.Count("restored keys of keyspaces compared with the model", int64(len(got)))
