@@ -41,7 +41,7 @@ var checks = []string{
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
 	"etcd watches created during an outage", "applied writes that a stop interrupted",
 	"keys of etcd snapshots checked", "etcd snapshots imported and exported",
-	"quotas reached and left", "mistyped keyspaces refused",
+	"mistyped keyspaces refused",
 	"logins of keyspace users", "calls of keyspace users allowed", "calls of keyspace users denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked", "digests compared", "scrubs completed",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",

@@ -54,7 +54,7 @@ func executeWith(t *testing.T, p *plan.Plan, prepare func(*inprocess.Run) *inpro
 	}
 	// The tests choose the free space and the keyspaces of their nodes themselves.
 	activities := slices.DeleteFunc(activity.All(), func(a inprocess.NamedActivity) bool {
-		return slices.Contains([]string{"full-disks", "quota", "typo"}, a.Name)
+		return slices.Contains([]string{"full-disks", "typo"}, a.Name)
 	})
 	if prepare != nil {
 		activities = append(activities, inprocess.NamedActivity{Name: "activity", New: prepare})

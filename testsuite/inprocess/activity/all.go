@@ -24,7 +24,6 @@ func All() []inprocess.NamedActivity {
 		{Name: "revocation", New: operations.NewRevocation},
 		{Name: "restart", New: connections.NewRestart},
 		{Name: "full-disks", New: operations.NewFullDisks},
-		{Name: "quota", New: operations.NewQuota},
 		{Name: "typo", New: operations.NewTypo},
 		{Name: "relocation", New: operations.NewRelocation},
 		{Name: "rotation", New: operations.NewRotation},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
+	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -217,8 +218,30 @@ func (c *conversation) reachQuota(ctx context.Context) {
 	k.Ballast, c.session.Condition = []byte(ballast), atQuota
 	k.Round(ctx)
 	k.Ballast, c.session.Condition = nil, calm
+	c.makeRoom(ctx, k)
 	c.commands.SetQuota(ctx, name, 0)
+	// The model does not know how far the keyspace has compacted itself.
+	k.Execute(ctx, etcdPut("a", 1))
+	k.Execute(ctx, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
 	c.primary.chat(ctx)
+}
+
+// makeRoom deletes all keys of a keyspace at its quota. Their history still fills it, so it has to
+// compact itself before it accepts a put.
+func (c *conversation) makeRoom(ctx context.Context, k *clidialog.Keyspace) {
+	k.Close(ctx)
+	k.Execute(ctx, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: &etcdpb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}})
+	if c.session.Ended() {
+		return
+	}
+	bounded, cancel := context.WithTimeout(ctx, c.RecoveryBound())
+	defer cancel()
+	put := etcdPut("a", 1)
+	if err := inprocess.EtcdEndpoints(k.Ports).Insist(bounded, etcdtest.Put, put.Op.RequestPut, &etcdpb.Empty{}); err != nil {
+		c.session.Violate("quota", "all keys of a keyspace at its quota were deleted, but a put fails: %v", err)
+	}
+	k.Model.Apply(put)
+	c.Count("quotas reached and left", 1)
 }
 
 func (c *conversation) restartNode(ctx context.Context) {

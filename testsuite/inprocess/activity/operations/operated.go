@@ -19,10 +19,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
-// operatedKeyspace gets a quota, full disks and a mistyped name.
+// operatedKeyspace gets full disks and a mistyped name.
 const operatedKeyspace = "operated"
 
-// operated is what the activities with full disks, a quota and a typo have in common.
+// operated is what the activities with full disks and a typo have in common.
 type operated struct {
 	run    *inprocess.Run
 	random *rand.Rand
@@ -83,10 +83,6 @@ func (o *operated) call(ctx context.Context, m etcdtest.Method, req, resp proto.
 	port := o.ports[o.anyNode().Number-1]
 	port.JSON = o.random.IntN(2) == 0
 	return port.Call(ctx, m, req, resp)
-}
-
-func (o *operated) insist(ctx context.Context, m etcdtest.Method, req, resp proto.Message) error {
-	return inprocess.Persist(ctx, func(ctx context.Context) error { return o.call(ctx, m, req, resp) })
 }
 
 // mayRestart restarts the leader or another node in half of the calls.
