@@ -35,15 +35,21 @@ func (d dialogDriver) start() {
 	})
 }
 
-// finish sends every Redis command to the cluster that has been through the faults.
+// finish sends every Redis command to the cluster that has been through the faults, and sometimes
+// transactions that would hardly get through during them.
 func (d dialogDriver) finish(context.Context) error {
 	d.converse(d.stream("dialogs/healed", 0), func(ctx context.Context, talk *keydialog.Dialog) { talk.EveryCommand(ctx) })
+	if s := d.stream("dialogs/healed", 1); s.IntN(3) == 0 {
+		d.converse(s, func(ctx context.Context, talk *keydialog.Dialog) { talk.ManyWrites(ctx, plan.Pick(s, 130, 300, 1100)) })
+	}
 	return nil
 }
 
 func (d dialogDriver) makeCalls(ctx context.Context, talk *keydialog.Dialog) {
 	const calls = 24
 	switch {
+	case talk.OneIn(8):
+		talk.ManyWrites(ctx, 130)
 	case !talk.OneIn(3):
 		talk.RandomPipeline(ctx)
 	case d.plan.Limits[limit.Leases] == 0: // A small limit leaves only room for the leases of the plan.
