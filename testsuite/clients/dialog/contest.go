@@ -139,7 +139,8 @@ func (c *Contest[S]) explain(moves []*Move[S], start S) (states []S, exhausted b
 		Init:  func() []any { return []any{order[S]{states: []S{start}}} },
 		Equal: func(a, b any) bool { return c.Equal(a.(order[S]).last(), b.(order[S]).last()) },
 		Step: func(state, input, followsPrevious any) (longer []any) {
-			o, step := state.(order[S]), input.(int)
+			o := state.(order[S])
+			step := input.(int)
 			if budget == 0 || followsPrevious.(bool) && !slices.Contains(o.steps, step-1) {
 				return nil
 			}

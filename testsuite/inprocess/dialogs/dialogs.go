@@ -37,7 +37,9 @@ func calmVariant(seed uint64) inprocess.Variant {
 	v.TLS = s.IntN(2) == 0
 	v.Tuning.Etcd.SnapshotChunk = plan.Pick(s, 0, 5000, 32<<10)
 	v.ShortRedisTimeout = false
-	v.Tuning.MaxHeld, v.Tuning.Etcd.Memory, v.Tuning.PeerQueues = 0, 0, server.Tuning{}.PeerQueues
+	v.Tuning.MaxHeld = 0
+	v.Tuning.Etcd.Memory = 0
+	v.Tuning.PeerQueues = server.Tuning{}.PeerQueues
 	// A node rejects reads while their connection has more than this to deliver, and a single value
 	// on its way to a watch exceeds the sizes that are drawn.
 	v.Tuning.MaxBuffered = 0
@@ -48,7 +50,8 @@ func calmVariant(seed uint64) inprocess.Variant {
 // partitions.
 func drawCalmPlan(s *rand.Rand, seed uint64, hasUsers bool, sizes ...int) *plan.Plan {
 	p := &plan.Plan{Version: plan.Version, Seed: seed, Nodes: plan.Pick(s, sizes...), Clients: 1, Settings: plan.ServerSettings()}
-	p.Disk.FsyncBase, p.Disk.FsyncJitter = 100*time.Microsecond, plan.Pick(s, 0, time.Millisecond, 4*time.Millisecond)
+	p.Disk.FsyncBase = 100 * time.Microsecond
+	p.Disk.FsyncJitter = plan.Pick(s, 0, time.Millisecond, 4*time.Millisecond)
 	p.Settings.CompactBytes = plan.Pick(s, p.Settings.CompactBytes/16, p.Settings.CompactBytes)
 	if partitions := plan.Pick(s, 0, 1, 2, 3, 5); partitions > 0 || hasUsers {
 		p.Sharding = &plan.Sharding{
@@ -119,7 +122,8 @@ func converse(ctx context.Context, r *inprocess.Run) {
 	// Nodes that measure their disks take much longer to start.
 	c.measuresDisks = c.script.IntN(5) < 2
 	c.primary = c.newSite(ctx, "calm", r.Plan)
-	r.Cluster, r.Operator = c.primary.Cluster, c.primary.operator.machine
+	r.Cluster = c.primary.Cluster
+	r.Operator = c.primary.operator.machine
 	c.commands = &clidialog.Dialog{Session: c.session, Site: c.primary.Site, Dir: r.TempDir()}
 	c.play(ctx)
 	c.inspectAtRest(ctx)
@@ -131,7 +135,8 @@ func converse(ctx context.Context, r *inprocess.Run) {
 
 // play goes through a few episodes. The streams and the waiting calls of one outlast the next.
 func (c *conversation) play(ctx context.Context) {
-	s, p := c.script, c.primary
+	s := c.script
+	p := c.primary
 	p.addUsers(ctx)
 	for _, name := range dialogKeyspaces {
 		p.Keyspaces[name].Execute(ctx, etcdPut("a", 1))
@@ -186,9 +191,11 @@ func (c *conversation) runCommands(ctx context.Context) {
 
 // fillDisks lets another program take a part of the reserve on all disks.
 func (c *conversation) fillDisks(ctx context.Context) {
-	condition, free := lowDisks, uint64(inprocess.LowSpace)
+	condition := lowDisks
+	free := uint64(inprocess.LowSpace)
 	if c.script.IntN(2) == 0 {
-		condition, free = criticalDisks, inprocess.CriticalSpace
+		condition = criticalDisks
+		free = inprocess.CriticalSpace
 	}
 	c.primary.leaveFree(ctx, free)
 	if c.session.OneIn(3) {
@@ -215,9 +222,11 @@ func (c *conversation) reachQuota(ctx context.Context) {
 	if c.session.OneIn(3) {
 		c.restartAny(ctx)
 	}
-	k.Ballast, c.session.Condition = []byte(ballast), atQuota
+	k.Ballast = []byte(ballast)
+	c.session.Condition = atQuota
 	k.Round(ctx)
-	k.Ballast, c.session.Condition = nil, calm
+	k.Ballast = nil
+	c.session.Condition = calm
 	c.makeRoom(ctx, k)
 	c.commands.SetQuota(ctx, name, 0)
 	// The model does not know how far the keyspace has compacted itself.

@@ -103,11 +103,13 @@ func (s *site) connect(ctx context.Context, role secure.Role, name, token string
 	}
 	native, failed := id.machine.DialUnlimited(context.WithoutCancel(ctx))
 	err = errors.Join(err, failed)
-	id.keys.Go, id.closers = native, append(id.closers, native.Close)
+	id.keys.Go = native
+	id.closers = append(id.closers, native.Close)
 	for _, n := range s.Nodes {
 		conn, failed := id.machine.DialGRPC(n)
 		err = errors.Join(err, failed)
-		id.keys.Conns, id.closers = append(id.keys.Conns, conn), append(id.closers, conn.Close)
+		id.keys.Conns = append(id.keys.Conns, conn)
+		id.closers = append(id.closers, conn.Close)
 		for _, keyspace := range dialogKeyspaces {
 			port := inprocess.DialEtcd(n.KeyspaceAddress(keyspace), id.machine.Dial)
 			port.Token = token
@@ -178,8 +180,10 @@ func (s *site) probe(ctx context.Context, id *identity, n *inprocess.Node) error
 // disturb interrupts a command or stops a node, at a random moment of the next few milliseconds.
 func (s *site) disturb(interrupt func()) (await func(context.Context)) {
 	random := s.session.Rand
-	delay, n := plan.Between(random, 0, plan.Pick[time.Duration](random, 5, 20, 80)*time.Millisecond), plan.Pick(random, s.Nodes...)
-	stop, hit := plan.Pick(random, nil, nil, n.Stop, n.Kill), make(chan struct{})
+	delay := plan.Between(random, 0, plan.Pick[time.Duration](random, 5, 20, 80)*time.Millisecond)
+	n := plan.Pick(random, s.Nodes...)
+	stop := plan.Pick(random, nil, nil, n.Stop, n.Kill)
+	hit := make(chan struct{})
 	time.AfterFunc(delay, func() {
 		defer close(hit)
 		if stop == nil {

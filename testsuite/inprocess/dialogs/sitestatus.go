@@ -104,7 +104,9 @@ func (v *statusView) checkFields(response proto.Message) {
 }
 
 func (v *statusView) checkNode(n *inprocess.Node) {
-	st, first, isSecure := v.statuses[n.Number-1], v.statuses[0], n.Cluster.PKI != nil
+	st := v.statuses[n.Number-1]
+	first := v.statuses[0]
+	isSecure := n.Cluster.PKI != nil
 	v.checkFields(st)
 	v.expect(fmt.Sprint("the identity of ", n),
 		[]any{st.Node, st.ClusterName, st.Cluster, st.ClusterId, st.Sharded, st.TableVersion, st.Level, st.MaxLevel},
@@ -130,7 +132,8 @@ func (v *statusView) checkNode(n *inprocess.Node) {
 
 // checkGroups requires that each group has a leader, and that all its replicas agree with that one.
 func (v *statusView) checkGroups() {
-	v.leaders, v.holders = map[uint64]*kvpb.GroupStatus{}, map[uint64][]uint64{}
+	v.leaders = map[uint64]*kvpb.GroupStatus{}
+	v.holders = map[uint64][]uint64{}
 	for _, st := range v.statuses {
 		for _, g := range st.Groups {
 			v.holders[g.Group] = append(v.holders[g.Group], st.Node)
@@ -141,7 +144,8 @@ func (v *statusView) checkGroups() {
 	}
 	for _, st := range v.statuses {
 		for _, g := range st.Groups {
-			leader, what := v.leaders[g.Group], fmt.Sprintf("group %d at node %d", g.Group, st.Node)
+			leader := v.leaders[g.Group]
+			what := fmt.Sprintf("group %d at node %d", g.Group, st.Node)
 			v.expect("the term, leader, role, voters and members of "+what,
 				[]any{g.Term, g.LeaderNode, g.Role == "leader", g.Voters, g.Configuration},
 				[]any{leader.GetTerm(), leader.GetLeaderNode(), g == leader, v.holders[g.Group], leader.GetConfiguration()})
@@ -160,7 +164,8 @@ func (v *statusView) checkPlacement(isSharded bool) {
 		return
 	}
 	v.checkFields(v.placement)
-	held, led := map[uint64]int{}, map[uint64]int{}
+	held := map[uint64]int{}
+	led := map[uint64]int{}
 	for _, g := range v.placement.Groups {
 		holders := v.holders[g.Group]
 		v.expect(fmt.Sprint("the targets, replicas and leader of group ", g.Group),
@@ -197,11 +202,13 @@ func (v *statusView) checkUsage(s *site, want *kvpb.KeyCount) {
 	}
 	v.expect("the numbers of keys, of keys that expire, and of their bytes", []any{total.Keys, total.Expiring, total.Bytes}, []any{want.Keys, want.Expiring, want.Bytes})
 	for _, name := range dialogKeyspaces {
-		k, got := s.Keyspaces[name], usage[name]
+		k := s.Keyspaces[name]
+		got := usage[name]
 		var keys, bytes int
 		for _, r := range k.Model.Records(k.Model.Revision()) {
 			if r.Kv != nil {
-				keys, bytes = keys+1, bytes+len(r.Kv.Key)+len(r.Kv.Value)
+				keys = keys + 1
+				bytes = bytes + len(r.Kv.Key) + len(r.Kv.Value)
 			}
 		}
 		if got != nil || keys > 0 { // A keyspace that was dropped has no record.

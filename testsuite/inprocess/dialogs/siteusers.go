@@ -161,7 +161,8 @@ func (s *site) callAllMethods(ctx context.Context, role secure.Role, id *identit
 			conn := dialog.Pick(s.session, id.keys.Conns...)
 			stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 			if err == nil {
-				_, _ = stream.SendMsg(&emptypb.Empty{}), stream.CloseSend() // RecvMsg returns the cause of an error.
+				_ = stream.SendMsg(&emptypb.Empty{})
+				_ = stream.CloseSend() // RecvMsg returns the cause of an error.
 				err = stream.RecvMsg(&emptypb.Empty{})
 			}
 			isAllowed := role == secure.Viewer && slices.Contains(viewerMethods, method)

@@ -74,13 +74,15 @@ func (d *Dialog) createBackup(ctx context.Context, inSeries bool) {
 	if !inSeries && d.OneIn(2) {
 		c.add("-")
 		if stdout, ok := d.run(ctx, d.Site, c); ok {
-			b.File, b.Full = d.newPath(), true
+			b.File = d.newPath()
+			b.Full = true
 			must(os.WriteFile(b.File, []byte(stdout), 0o600))
 			d.backups = append(d.backups, b)
 		}
 		return
 	}
-	mustBeFull, keep := !inSeries || len(d.series()) == 0, 0
+	mustBeFull := !inSeries || len(d.series()) == 0
+	keep := 0
 	if inSeries {
 		c.add(d.seriesDir() + "/")
 		if d.OneIn(4) {
@@ -163,7 +165,9 @@ func (d *Dialog) checkBackups(ctx context.Context) {
 	d.expect(c, got, want)
 	d.run(ctx, d.Site, newCommand("check backup", dialog.Pick(d.Session, d.seriesDir(), dialog.Pick(d.Session, d.backups...).File)))
 
-	copied, victim, isLost := d.newPath(), d.Rand.IntN(len(series)), d.OneIn(3)
+	copied := d.newPath()
+	victim := d.Rand.IntN(len(series))
+	isLost := d.OneIn(3)
 	must(os.Mkdir(copied, 0o700))
 	broken := map[*backup]bool{}
 	for i, b := range series {
@@ -178,14 +182,20 @@ func (d *Dialog) checkBackups(ctx context.Context) {
 	}
 	c = newCommand("check backup", copied)
 	if isNoticeable := !isLost || victim+1 < len(series) && broken[series[victim+1]]; isNoticeable || len(series) == 1 {
-		c.refusal, c.anyRefusal = embedded.Violation, !isNoticeable
+		c.refusal = embedded.Violation
+		c.anyRefusal = !isNoticeable
 	}
 	d.run(ctx, d.Site, c)
-	b, name := dialog.Pick(d.Session, series...), d.anyKeyspace()
+	b := dialog.Pick(d.Session, series...)
+	name := d.anyKeyspace()
 	path := filepath.Join(copied, filepath.Base(b.File))
-	check, export := newCommand("check backup", path), newCommand("export --keyspace", name, "--from-backup", path)
+	check := newCommand("check backup", path)
+	export := newCommand("export --keyspace", name, "--from-backup", path)
 	if broken[b] {
-		check.refusal, check.anyRefusal, export.refusal, export.anyRefusal = embedded.Violation, true, embedded.Failure, true
+		check.refusal = embedded.Violation
+		check.anyRefusal = true
+		export.refusal = embedded.Failure
+		export.anyRefusal = true
 	}
 	d.run(ctx, d.Site, check)
 	d.checkExport(ctx, export, b.exportOf(name))
@@ -197,8 +207,11 @@ func (d *Dialog) restoreKeyspace(ctx context.Context) {
 	if len(d.backups) == 0 {
 		return
 	}
-	b, from, to := dialog.Pick(d.Session, d.backups...), d.anyKeyspace(), d.anyKeyspace()
-	c, saved := newCommand("backup restore --keyspace", from), b.keyspaces[from]
+	b := dialog.Pick(d.Session, d.backups...)
+	from := d.anyKeyspace()
+	to := d.anyKeyspace()
+	c := newCommand("backup restore --keyspace", from)
+	saved := b.keyspaces[from]
 	if to != from {
 		c.add("--as", to)
 	}
@@ -272,7 +285,8 @@ func (s *Standby) command() *command {
 func (d *Dialog) replaceKeyspaces(ctx context.Context, c *command, site *Site, b *backup) {
 	now := d.list(ctx, site)
 	for _, name := range site.names() {
-		k, saved := site.Keyspaces[name], b.keyspaces[name]
+		k := site.Keyspaces[name]
+		saved := b.keyspaces[name]
 		if least := max(k.Model.Revision(), saved.records[0].Revision); now[name].Revision <= least {
 			d.Violate("command/revision", "after holdfast %q, keyspace %s has revision %d, which is not above %d", c.args, name, now[name].Revision, least)
 		}
@@ -291,7 +305,8 @@ func (d *Dialog) Update(ctx context.Context, s *Standby) {
 	if d.Ended() {
 		return
 	}
-	b, c := d.backups[len(d.backups)-1], s.command()
+	b := d.backups[len(d.backups)-1]
+	c := s.command()
 	c.add("--update")
 	d.choose(c, b)
 	s.Close(ctx)
@@ -300,7 +315,8 @@ func (d *Dialog) Update(ctx context.Context, s *Standby) {
 	}
 	keys := s.Keys.Keys
 	keys.RaiseVersions(b.keys.Newest())
-	wanted, hasHistory := b.keys.Restored(s.skipTTLs), slices.Contains(d.series(), s.origin) && c.stdin == nil
+	wanted := b.keys.Restored(s.skipTTLs)
+	hasHistory := slices.Contains(d.series(), s.origin) && c.stdin == nil
 	for _, key := range slices.Concat(keys.All(), wanted.All()) {
 		have, exists := keys.Get(key)
 		switch want, isWanted := wanted.Get(key); {

@@ -73,10 +73,12 @@ func revisionKey(revision int64, sub int) []byte {
 // snapshot writes what `etcdctl snapshot save` writes, or the database of a member. It has every
 // change since the last compaction, and the keys as they were then.
 func (d *Dialog) snapshot(m *etcdmodel.Model) *keyspaceFile {
-	compacted, events := m.FirstWatchable(), m.Events(allChanges, 0, m.Revision())
+	compacted := m.FirstWatchable()
+	events := m.Events(allChanges, 0, m.Revision())
 	buckets := map[string]map[string][]byte{"key": {}, "lease": {}, "meta": {}, "alarm": {}, "auth": {}, "authRoles": {}, "authUsers": {}, "cluster": {}, "members": {}}
 	if compacted > 0 {
-		buckets["meta"]["scheduledCompactRev"], buckets["meta"]["finishedCompactRev"] = revisionKey(compacted, 0), revisionKey(compacted, 0)
+		buckets["meta"]["scheduledCompactRev"] = revisionKey(compacted, 0)
+		buckets["meta"]["finishedCompactRev"] = revisionKey(compacted, 0)
 	}
 	file := &keyspaceFile{isChecked: !d.OneIn(4)}
 	for _, r := range m.Records(m.Revision()) {
@@ -92,9 +94,13 @@ func (d *Dialog) snapshot(m *etcdmodel.Model) *keyspaceFile {
 		overwritten := slices.ContainsFunc(events[i+1:], func(later *etcdpb.Event) bool {
 			return later.Kv.ModRevision <= compacted && bytes.Equal(later.Kv.Key, e.Kv.Key)
 		})
-		position, stored, record := revisionKey(revision, i), e.Kv, &etcdpb.Record{Kv: e.Kv}
+		position := revisionKey(revision, i)
+		stored := e.Kv
+		record := &etcdpb.Record{Kv: e.Kv}
 		if e.Type == etcdpb.Event_DELETE {
-			position, stored, record = append(position, 't'), &etcdpb.KeyValue{Key: e.Kv.Key}, &etcdpb.Record{Deleted: e.Kv}
+			position = append(position, 't')
+			stored = &etcdpb.KeyValue{Key: e.Kv.Key}
+			record = &etcdpb.Record{Deleted: e.Kv}
 			overwritten = revision < compacted
 		}
 		if !overwritten {
@@ -144,7 +150,8 @@ func (d *Dialog) database(buckets map[string]map[string][]byte) []byte {
 // get`.
 func (d *Dialog) dump(m *etcdmodel.Model, c *command) *keyspaceFile {
 	// The last revision of a dump may have deleted keys, so the keyspace begins after it.
-	file, ttls := &keyspaceFile{records: []*etcdpb.Record{{Revision: m.Revision() + 1}}}, map[int64]int64{}
+	file := &keyspaceFile{records: []*etcdpb.Record{{Revision: m.Revision() + 1}}}
+	ttls := map[int64]int64{}
 	var defaultTTL int64
 	if d.OneIn(2) {
 		defaultTTL = etcddialog.LastingTTL + 1
@@ -218,7 +225,8 @@ func (d *Dialog) pack(content []byte, mayZip bool) []byte {
 
 // damage returns a copy of a file that is truncated, or in which a bit is flipped.
 func (d *Dialog) damage(content []byte) []byte {
-	damaged, at := slices.Clone(content), d.Rand.IntN(len(content))
+	damaged := slices.Clone(content)
+	at := d.Rand.IntN(len(content))
 	// Without its whole checksum, a snapshot would be the intact database of a member.
 	if d.OneIn(3) && at > 0 && at%512 != 0 {
 		return damaged[:at]

@@ -71,7 +71,8 @@ func (d *Dialog) checkList(ctx context.Context, site *Site) {
 // configure changes the settings of a keyspace to values that no run reaches.
 func (d *Dialog) configure(ctx context.Context) {
 	name := d.anyKeyspace()
-	c, want := newCommand("keyspace set", name), d.Keyspaces[name].settings
+	c := newCommand("keyspace set", name)
+	want := d.Keyspaces[name].settings
 	which := d.Rand.IntN(3)
 	if which != 0 {
 		want.Quota = d.Rand.Int64N(4) << 30
@@ -105,9 +106,11 @@ func (d *Dialog) drop(ctx context.Context, name string) {
 	c := newCommand("keyspace drop", name, "--accept-data-loss")
 	switch d.Rand.IntN(8) {
 	case 0:
-		c.args, c.refusal = c.args[:len(c.args)-1], embedded.Usage
+		c.args = c.args[:len(c.args)-1]
+		c.refusal = embedded.Usage
 	case 1:
-		c.args[2], c.refusal = name+"-absent", embedded.NotFound
+		c.args[2] = name + "-absent"
+		c.refusal = embedded.NotFound
 	}
 	c.interrupted = func() bool { return d.list(ctx, d.Site)[name].Revision != k.Model.Revision() }
 	k.EndWaiting(ctx)
@@ -141,7 +144,8 @@ func (d *Dialog) load(ctx context.Context, c *command, name string, records []*e
 	if contentsOf(records) != (contents{}) {
 		c.Grows = dialog.BulkGrowth
 	}
-	before, wasClosed := k.Model.Revision(), false
+	before := k.Model.Revision()
+	wasClosed := false
 	c.interrupted = func() bool {
 		now := d.list(ctx, d.Site)[name]
 		wasClosed = now.Loading
@@ -157,7 +161,8 @@ func (d *Dialog) load(ctx context.Context, c *command, name string, records []*e
 		k.Audit(ctx)
 		return false, false
 	}
-	revision, own := d.list(ctx, d.Site)[name].Revision, records[0].Revision
+	revision := d.list(ctx, d.Site)[name].Revision
+	own := records[0].Revision
 	// A load that begins in an empty keyspace takes up to two revisions, and so does each repetition.
 	keepsOwn := !raises && own > before+2 && !wasClosed
 	if revision < max(own, before) || keepsOwn && revision != own || raises && revision <= max(own, before) {
@@ -182,7 +187,8 @@ func (d *Dialog) importKeyspace(ctx context.Context) {
 	file := d.newKeyspaceFile(c)
 	content := d.pack(file.content, true)
 	if file.isChecked && d.OneIn(8) {
-		content, c.refusal = d.damage(file.content), embedded.Denied
+		content = d.damage(file.content)
+		c.refusal = embedded.Denied
 		c.anyRefusal = true
 	}
 	d.give(c, content)

@@ -56,7 +56,8 @@ func (t *text) UnmarshalJSON(encoded []byte) error {
 }
 
 func (d *Dialog) export(ctx context.Context) {
-	c, prefix := newCommand("export"), ""
+	c := newCommand("export")
+	prefix := ""
 	if d.OneIn(2) {
 		prefix = d.Keys.Prefix + dialog.Pick(d.Session, "a", "b", "d")
 		c.add("--prefix", prefix)
@@ -115,7 +116,9 @@ func (d *Dialog) importKeys(ctx context.Context) {
 	dryRun := d.OneIn(8)
 	if dryRun {
 		c.add("--dry-run")
-		c.Demand, after, written = dialog.Demand{}, d.Keys.Keys, len(pairs)
+		c.Demand = dialog.Demand{}
+		after = d.Keys.Keys
+		written = len(pairs)
 	}
 	var got struct{ Keys int }
 	if _, ok := d.runJSON(ctx, d.Site, c, &got); ok {
@@ -137,7 +140,8 @@ func (d *Dialog) imported(pairs []pair, defaultTTL time.Duration, keepTTL bool) 
 		case p.Leased && exists:
 			continue
 		case e.TTL == 0 && keepTTL:
-			e.TTL, e.Lease = old.TTL, old.Lease
+			e.TTL = old.TTL
+			e.Lease = old.Lease
 		case e.TTL == 0:
 			e.TTL = defaultTTL
 		}
@@ -159,10 +163,12 @@ func (d *Dialog) writeJSON(_ *command, pairs []pair) ([]byte, []pair) {
 		p := &pairs[i]
 		p.Version = version
 		if d.OneIn(6) {
-			p.Key, p.Value = text(d.Keys.Prefix+"a\xff"), "\xfe\x00"
+			p.Key = text(d.Keys.Prefix + "a\xff")
+			p.Value = "\xfe\x00"
 		}
 		if d.OneIn(3) {
-			p.TTLMs, p.Leased = d.Keys.DrawTTL().Milliseconds(), mayLease && d.OneIn(2)
+			p.TTLMs = d.Keys.DrawTTL().Milliseconds()
+			p.Leased = mayLease && d.OneIn(2)
 		}
 	}
 	// The keys of the old cluster's locks and leases must be left out.
@@ -203,8 +209,11 @@ func (d *Dialog) writeDump(c *command, pairs []pair) (content []byte, imported [
 // writeCSV writes a table as a spreadsheet would. If the flags do not describe it, the import may
 // reject it as ambiguous, but must not misread it.
 func (d *Dialog) writeCSV(c *command, pairs []pair) ([]byte, []pair) {
-	separator, newline, quotesAll := dialog.Pick(d.Session, ",", ";", "\t"), dialog.Pick(d.Session, "\n", "\r\n", "\r"), d.OneIn(3)
-	swapped, wide := d.OneIn(4), d.OneIn(5)
+	separator := dialog.Pick(d.Session, ",", ";", "\t")
+	newline := dialog.Pick(d.Session, "\n", "\r\n", "\r")
+	quotesAll := d.OneIn(3)
+	swapped := d.OneIn(4)
+	wide := d.OneIn(5)
 	var table strings.Builder
 	row := func(key, value, other text) {
 		fields := []string{string(key), string(value)}
@@ -239,7 +248,8 @@ func (d *Dialog) writeCSV(c *command, pairs []pair) ([]byte, []pair) {
 	case 2:
 		c.add("--no-header", "--separator", separator, "--trim-spaces=false")
 	default:
-		c.refusal, c.mayRefuse = embedded.Denied, true
+		c.refusal = embedded.Denied
+		c.mayRefuse = true
 	}
 	if columns != "" {
 		c.add("--columns", columns)

@@ -188,8 +188,12 @@ func (d *Dialog) rangeStream() *call {
 	r := d.request(etcdtest.Range)
 	// etcd has neither sorts nor filters in this method.
 	req := r.Query.Page
-	req.SortOrder, req.SortTarget = etcdpb.RangeRequest_NONE, etcdpb.RangeRequest_KEY
-	req.MinModRevision, req.MaxModRevision, req.MinCreateRevision, req.MaxCreateRevision = 0, 0, 0, 0
+	req.SortOrder = etcdpb.RangeRequest_NONE
+	req.SortTarget = etcdpb.RangeRequest_KEY
+	req.MinModRevision = 0
+	req.MaxModRevision = 0
+	req.MinCreateRevision = 0
+	req.MaxCreateRevision = 0
 	c := newCall(r)
 	c.method = etcdtest.RangeStream
 	c.send = func(ctx context.Context, port etcdtest.Client) error {
@@ -208,14 +212,16 @@ func (d *Dialog) keepAlive() *call {
 	}
 	for range renewals {
 		id := uint64(d.generator().Lease())
-		all.Renew, requests = append(all.Renew, id), append(requests, &etcdpb.LeaseRequest{ID: int64(id)})
+		all.Renew = append(all.Renew, id)
+		requests = append(requests, &etcdpb.LeaseRequest{ID: int64(id)})
 	}
 	got := &etcdpb.LeaseLeasesResponse{}
 	c := &call{method: etcdtest.KeepAlive, request: requests[0], response: got, demand: Request{Command: all}.demand}
 	var renewed []string
 	c.send = func(ctx context.Context, port etcdtest.Client) error {
 		return receiveAll(ctx, port, c.method, requests, func(l *etcdpb.LeaseResponse) {
-			got.Header, renewed = l.Header, append(renewed, fmt.Sprint(l.ID, l.TTL))
+			got.Header = l.Header
+			renewed = append(renewed, fmt.Sprint(l.ID, l.TTL))
 		})
 	}
 	c.predict = func(m *etcdmodel.Model) (proto.Message, error) {
@@ -301,7 +307,8 @@ func (d *Dialog) memberList() *call {
 		if len(list.Members) != len(d.Ports) || !slices.ContainsFunc(list.Members, responder) || slices.ContainsFunc(list.Members, incomplete) {
 			return fmt.Errorf("the keyspace has %d servers", len(d.Ports))
 		}
-		list.Members, list.Header.Revision = nil, d.Model.Revision() // etcd reports no revision here.
+		list.Members = nil
+		list.Header.Revision = d.Model.Revision() // etcd reports no revision here.
 		return nil
 	}
 	return c

@@ -135,14 +135,19 @@ func (c contest) readHistory() *move {
 // lockAndUnlock returns a call of Lock or Campaign, which writes its key in one step and learns its
 // fate in another, and the call that deletes the key again.
 func (c contest) lockAndUnlock(method etcdtest.Method) []*move {
-	name, lease := c.lockName(), c.contenderLease()
+	name := c.lockName()
+	lease := c.contenderLease()
 	put := &etcdpb.PutRequest{Key: fmt.Appendf(nil, "%s/%x", name, lease), Lease: lease}
 	touch := &etcdpb.PutRequest{Key: put.Key, IgnoreValue: true, IgnoreLease: true}
-	locked, elected := &etcdpb.LockResponse{}, &etcdpb.CampaignResponse{}
-	lock, errGone := &call{method: method, request: &etcdpb.LockRequest{Name: name, Lease: lease}, response: locked}, errSessionExpired
+	locked := &etcdpb.LockResponse{}
+	elected := &etcdpb.CampaignResponse{}
+	lock := &call{method: method, request: &etcdpb.LockRequest{Name: name, Lease: lease}, response: locked}
+	errGone := errSessionExpired
 	if method == etcdtest.Campaign {
 		put.Value = fmt.Append(nil, c.Rand.Uint32())
-		lock.request, lock.response, errGone = &etcdpb.CampaignRequest{Name: name, Lease: lease, Value: put.Value}, elected, errNotLeader
+		lock.request = &etcdpb.CampaignRequest{Name: name, Lease: lease, Value: put.Value}
+		lock.response = elected
+		errGone = errNotLeader
 	}
 	write := func(m model, put *etcdpb.PutRequest) (model, error) {
 		after := m.Clone()

@@ -127,7 +127,8 @@ func (d *Dialog) explainAll(pending []*call, compacted int64) {
 			case err != nil:
 				problem = errors.Join(problem, fmt.Errorf("%s {%.1000v} returned {%.1000v} (%v), but %w", c.method.Name, c.request, c.response, c.err, err))
 			case after.Revision() != d.Model.Revision():
-				write, next = c, after
+				write = c
+				next = after
 			default:
 				d.accept(c, after)
 				return true
@@ -157,7 +158,8 @@ func (d *Dialog) accept(c *call, after *etcdmodel.Model) {
 func (d *Dialog) explain(c *call, before *etcdmodel.Model) (after *etcdmodel.Model, _ error) {
 	after = before.Clone()
 	want, wantErr := c.predict(after)
-	demand, outcome := d.demandOf(c, before), outcomeOf(c.err)
+	demand := d.demandOf(c, before)
+	outcome := outcomeOf(c.err)
 	if err := d.Condition.Judge(&demand, outcome, wantErr != nil); err != nil || outcome != dialog.Served {
 		return before, err
 	}

@@ -187,7 +187,8 @@ func (w *waiter) contend(ctx context.Context, req proto.Message, put *etcdpb.Put
 		d.MayGrow = dialog.SmallGrowth
 		return d.Demand
 	}
-	after, demand := w.Model.Clone(), w.demandOf(c, w.Model)
+	after := w.Model.Clone()
+	demand := w.demandOf(c, w.Model)
 	if _, err := c.predict(after); err != nil || !w.Condition.Allows(&demand) {
 		w.exchange(ctx, c)
 		return

@@ -67,7 +67,9 @@ func (r Request) Execute(m *etcdmodel.Model) *etcdpb.Reply {
 
 // Call returns the call of the API that stands for the request, and an empty response.
 func (r Request) Call() (m etcdtest.Method, req, resp proto.Message) {
-	c, q, op := r.Command, r.Query, r.Command.GetOp()
+	c := r.Command
+	q := r.Query
+	op := r.Command.GetOp()
 	switch {
 	case op.GetRequestPut() != nil:
 		return etcdtest.Put, op.RequestPut, &etcdpb.PutResponse{}
@@ -93,18 +95,27 @@ func (r Request) Call() (m etcdtest.Method, req, resp proto.Message) {
 
 // Response returns the response that stands for a reply of the model, without variables.
 func (r Request) Response(reply *etcdpb.Reply) proto.Message {
-	header, op := &etcdpb.ResponseHeader{Revision: reply.Revision}, reply.Op
+	header := &etcdpb.ResponseHeader{Revision: reply.Revision}
+	op := reply.Op
 	_, _, resp := r.Call()
 	switch resp := resp.(type) {
 	case *etcdpb.PutResponse:
-		resp.Header, resp.PrevKv = header, op.GetResponsePut().GetPrevKv()
+		resp.Header = header
+		resp.PrevKv = op.GetResponsePut().GetPrevKv()
 	case *etcdpb.DeleteRangeResponse:
-		resp.Header, resp.Deleted, resp.PrevKvs = header, op.GetResponseDeleteRange().GetDeleted(), op.GetResponseDeleteRange().GetPrevKvs()
+		resp.Header = header
+		resp.Deleted = op.GetResponseDeleteRange().GetDeleted()
+		resp.PrevKvs = op.GetResponseDeleteRange().GetPrevKvs()
 	case *etcdpb.TxnResponse:
-		resp.Header, resp.Succeeded, resp.Responses = header, op.GetResponseTxn().GetSucceeded(), op.GetResponseTxn().GetResponses()
+		resp.Header = header
+		resp.Succeeded = op.GetResponseTxn().GetSucceeded()
+		resp.Responses = op.GetResponseTxn().GetResponses()
 	case *etcdpb.RangeResponse:
 		page := op.GetResponseRange()
-		resp.Header, resp.Kvs, resp.More, resp.Count = header, page.GetKvs(), page.GetMore(), page.GetCount()
+		resp.Header = header
+		resp.Kvs = page.GetKvs()
+		resp.More = page.GetMore()
+		resp.Count = page.GetCount()
 	case *etcdpb.HeaderResponse:
 		resp.Header = header
 	case *etcdpb.LeaseResponse:
@@ -124,7 +135,9 @@ func (r Request) Response(reply *etcdpb.Reply) proto.Message {
 // WithoutVariables removes from a response what depends on the node or on the time.
 func WithoutVariables(resp proto.Message) proto.Message {
 	if h := resp.(interface{ GetHeader() *etcdpb.ResponseHeader }).GetHeader(); h != nil {
-		h.ClusterId, h.MemberId, h.RaftTerm = 0, 0, 0
+		h.ClusterId = 0
+		h.MemberId = 0
+		h.RaftTerm = 0
 	}
 	switch resp := resp.(type) {
 	case *etcdpb.LeaseResponse:

@@ -91,7 +91,8 @@ func (d *Dialog) createRequest() *etcdpb.WatchRequest {
 	case 0:
 		req.StartRevision = -1
 	case 1:
-		req.Key, req.RangeEnd = []byte("b"), []byte(dialog.Pick(d.Session, "a", "b"))
+		req.Key = []byte("b")
+		req.RangeEnd = []byte(dialog.Pick(d.Session, "a", "b"))
 	case 2, 3, 4, 5, 6, 7:
 		req.WatchId = firstChosenID + d.Rand.Int64N(3)
 	}
@@ -236,7 +237,8 @@ func (s *watchStream) check() (ended bool, missing error) {
 
 // receive checks a response.
 func (s *watchStream) receive(resp *etcdpb.WatchResponse) error {
-	revision, w := resp.GetHeader().GetRevision(), s.watches[resp.WatchId]
+	revision := resp.GetHeader().GetRevision()
+	w := s.watches[resp.WatchId]
 	switch {
 	case revision > s.Model.Revision():
 		return errors.New("its revision is in the future")
@@ -298,8 +300,10 @@ func (s *watchStream) created(resp *etcdpb.WatchResponse) error {
 	}
 	w := s.creating[0]
 	s.creating = s.creating[1:]
-	need, revision := spanNeed(dialog.Read, w.req.Key, w.req.RangeEnd), resp.GetHeader().GetRevision()
-	isEmpty, isDuplicate := !need.Contains(need.From), w.req.WatchId != 0 && s.watches[w.req.WatchId] != nil
+	need := spanNeed(dialog.Read, w.req.Key, w.req.RangeEnd)
+	revision := resp.GetHeader().GetRevision()
+	isEmpty := !need.Contains(need.From)
+	isDuplicate := w.req.WatchId != 0 && s.watches[w.req.WatchId] != nil
 	mustFail := w.req.StartRevision < 0 || isEmpty || isDuplicate || s.forbids(w)
 	switch {
 	case resp.Canceled != mustFail || resp.Canceled && resp.CancelReason == "":
@@ -315,6 +319,7 @@ func (s *watchStream) created(resp *etcdpb.WatchResponse) error {
 	if w.next == 0 {
 		w.next = revision + 1
 	}
-	s.watches[resp.WatchId], s.served = w, true
+	s.watches[resp.WatchId] = w
+	s.served = true
 	return nil
 }

@@ -61,7 +61,8 @@ func (d *Dialog) contendForKey(ctx context.Context) {
 
 func (d *Dialog) contendForLease(ctx context.Context) {
 	const shortTTL = 3 * time.Second
-	lease, isShort := d.idleLease(ctx), d.OneIn(2)
+	lease := d.idleLease(ctx)
+	isShort := d.OneIn(2)
 	if isShort {
 		lease = d.grant(ctx, &storepb.GrantLeaseRequest{TtlMs: uint64(shortTTL.Milliseconds())})
 	}
@@ -98,7 +99,8 @@ func (d *Dialog) contendForLock(ctx context.Context) {
 	for range dialog.Pick(d.Session, 1, 2, 6) {
 		shared.leases = append(shared.leases, d.idleLease(ctx))
 	}
-	lock, getLock := (*Dialog).collectLock, (*Dialog).collectGetLock
+	lock := (*Dialog).collectLock
+	getLock := (*Dialog).collectGetLock
 	audit := func(auditor *Dialog) {
 		// Each caller has released what it acquired, so no place may remain.
 		isFree := func(m *Dialog) []*Dialog { return dialog.If(len(m.queues[shared.lockName]) == 0, m) }
@@ -125,8 +127,11 @@ func (d *Dialog) idleLease(ctx context.Context) string {
 func (d *Dialog) play(ctx context.Context, shared focus, kinds []func(*Dialog), audit func(*Dialog)) {
 	shared.nodes = dialog.Pick(d.Session, d.Rand.Perm(len(d.Conns)), []int{d.anyNode()})
 	collect := func(kinds ...func(*Dialog)) []*move {
-		caller, own := d.clone(), shared
-		caller.Session, caller.Alone, caller.focus = d.Fork(), false, &own
+		caller := d.clone()
+		own := shared
+		caller.Session = d.Fork()
+		caller.Alone = false
+		caller.focus = &own
 		for _, kind := range kinds {
 			kind(caller)
 		}
@@ -147,7 +152,10 @@ func (d *Dialog) play(ctx context.Context, shared focus, kinds []func(*Dialog), 
 	c.Audit = collect(audit)
 	states := c.Play(ctx, d.Session, d.clone())
 	last := states[len(states)-1]
-	d.Keys, d.leaseTTLs, d.queues, d.tokens = last.Keys, last.leaseTTLs, last.queues, last.tokens
+	d.Keys = last.Keys
+	d.leaseTTLs = last.leaseTTLs
+	d.queues = last.queues
+	d.tokens = last.tokens
 }
 
 func (d *Dialog) model() []any { return []any{d.Keys, d.leaseTTLs, d.queues, d.tokens, d.connections} }
@@ -155,7 +163,9 @@ func (d *Dialog) model() []any { return []any{d.Keys, d.leaseTTLs, d.queues, d.t
 // clone returns a dialog whose model can be changed. Calls replace Keys and do not change it.
 func (d *Dialog) clone() *Dialog {
 	c := *d
-	c.leaseTTLs, c.tokens, c.connections = maps.Clone(d.leaseTTLs), maps.Clone(d.tokens), maps.Clone(d.connections)
+	c.leaseTTLs = maps.Clone(d.leaseTTLs)
+	c.tokens = maps.Clone(d.tokens)
+	c.connections = maps.Clone(d.connections)
 	c.queues = map[string][]*place{}
 	for name, queue := range d.queues {
 		for _, p := range queue {

@@ -130,7 +130,9 @@ func (p *prediction) txnOfGo(in *storepb.TxnRequest, got *storepb.TxnResponse) *
 	if got == nil || !slices.Contains(p.errors, codes.FailedPrecondition) {
 		return want
 	}
-	p.errors, p.keys, p.Grows = nil, p.Keys, dialog.NoGrowth
+	p.errors = nil
+	p.keys = p.Keys
+	p.Grows = dialog.NoGrowth
 	return &storepb.TxnResponse{}
 }
 
@@ -180,7 +182,8 @@ var goEventKinds = map[client.EventKind]storepb.Event_Kind{
 // watchInGo is a watchAPI. It draws the settings that no consumer may notice.
 func watchInGo(ctx context.Context, s *dialog.Session, c *Client, _ int, in *storepb.WatchRequest, add func(*storepb.WatchResponse)) (err error) {
 	spec := watchSpec(s, in.Keys, in.Prefix)
-	spec.State, spec.Token = in.InitialState, in.ResumeToken
+	spec.State = in.InitialState
+	spec.Token = in.ResumeToken
 	var changes *client.Changes
 	for changes, err = range c.Go.Watch(ctx, spec) {
 		if err != nil {

@@ -91,7 +91,8 @@ func (d *Dialog) listPieces(ctx context.Context, prefix []byte, reverse bool) (p
 		if err != nil || len(res.Pairs) == 0 {
 			return pairs, err
 		}
-		size, last := 0, res.Pairs[len(res.Pairs)-1]
+		size := 0
+		last := res.Pairs[len(res.Pairs)-1]
 		for _, p := range res.Pairs {
 			size += len(p.Key) + len(p.Value)
 		}
@@ -156,7 +157,8 @@ func (d *Dialog) listInTxn(ctx context.Context, prefix []byte, reverse bool) (pa
 func (d *Dialog) watchMap(ctx context.Context, prefix []byte, reverse bool) (pairs []client.Pair, err error) {
 	spec := watchSpec(d.Session, nil, prefix)
 	if d.OneIn(2) {
-		spec.Keys, spec.Prefix = d.knownKeys(prefix), nil
+		spec.Keys = d.knownKeys(prefix)
+		spec.Prefix = nil
 	}
 	for m, err := range d.Go.WatchMap(ctx, spec) {
 		if err != nil {
@@ -192,7 +194,8 @@ func (d *Dialog) lockInGo(ctx context.Context) {
 		return nil, resultOf(err, codes.InvalidArgument)
 	})
 	if ok && out.Acquired {
-		d.queues[in.Name], d.tokens[in.Name] = []*place{{request: in, token: out.FencingToken}}, out.FencingToken
+		d.queues[in.Name] = []*place{{request: in, token: out.FencingToken}}
+		d.tokens[in.Name] = out.FencingToken
 	}
 	call(ctx, d, "Go Holder", &storepb.GetLockRequest{Name: in.Name}, (*prediction).getLock, func(ctx context.Context) (*storepb.GetLockResponse, result) {
 		value, token, err := d.Go.Holder(ctx, in.Name)

@@ -47,7 +47,8 @@ func (k *Keys) Restored(skipTTLs bool) *Keys {
 	restored.RaiseVersions(k.Newest())
 	for key, e := range restored.entries {
 		if skipTTLs {
-			e.TTL, e.Lease = 0, ""
+			e.TTL = 0
+			e.Lease = ""
 			restored.entries[key] = e
 		}
 	}
@@ -81,7 +82,8 @@ func (k *Keys) Touch(key string) {
 	if e, found := k.entries[key]; found {
 		k.writes++
 		k.floors[key] = max(k.floors[key], max(e.Version, 1)-1)
-		e.Version, e.touched = 0, k.writes
+		e.Version = 0
+		e.touched = k.writes
 		k.entries[key] = e
 	}
 }

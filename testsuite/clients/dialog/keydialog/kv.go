@@ -43,7 +43,8 @@ func kvStep[In, Out proto.Message](d *Dialog, name string, method func(kvpb.KVCl
 // repairSwap leaves most requests with one expectation, which often holds.
 func (d *Dialog) repairSwap(in *kvpb.CompareAndSetRequest) {
 	if e, _ := d.Keys.Get(string(in.Key)); !d.OneIn(3) {
-		in.ExpectValue, in.ExpectVersion = []byte(e.Value), &e.Version
+		in.ExpectValue = []byte(e.Value)
+		in.ExpectVersion = &e.Version
 	}
 	switch {
 	case d.OneIn(20):
@@ -101,13 +102,15 @@ func (p *prediction) kvErase(in *kvpb.EraseRequest, _ *kvpb.EraseResponse) *kvpb
 }
 
 func (p *prediction) kvCompareAndSet(in *kvpb.CompareAndSetRequest, got *kvpb.CompareAndSetResponse) *kvpb.CompareAndSetResponse {
-	key, byValue := p.key(in.Key, dialog.ReadWrite), in.ExpectValue != nil
+	key := p.key(in.Key, dialog.ReadWrite)
+	byValue := in.ExpectValue != nil
 	p.failIf(byValue == (in.ExpectVersion != nil) || !byValue && in.GetExpectVersion() == 0, codes.InvalidArgument)
 	e, found := p.keys.Get(key)
 	holds := byValue && e.Value == string(in.ExpectValue) || !byValue && e.Version == in.GetExpectVersion()
 	out := &kvpb.CompareAndSetResponse{Swapped: p.putIf(found && holds, in.Key, in.Value)}
 	if !out.Swapped {
-		out.Found, out.ActualValue = found, []byte(e.Value)
+		out.Found = found
+		out.ActualValue = []byte(e.Value)
 	}
 	out.Version = p.version(key, got.GetVersion(), nil)
 	return out

@@ -89,7 +89,9 @@ func (d *Dialog) lockName() string {
 
 func (d *Dialog) leaseSteps() []dialog.Step {
 	if d.leaseTTLs == nil {
-		d.leaseTTLs, d.queues, d.tokens = map[string]time.Duration{}, map[string][]*place{}, map[string]uint64{}
+		d.leaseTTLs = map[string]time.Duration{}
+		d.queues = map[string][]*place{}
+		d.tokens = map[string]uint64{}
 		d.bulkyLeases = map[string]bool{}
 	}
 	return []dialog.Step{
@@ -121,7 +123,8 @@ func (d *Dialog) grant(ctx context.Context, in *storepb.GrantLeaseRequest) (leas
 			return got
 		})
 	if ok {
-		d.leases, d.granted = append(d.leases, out.Lease), append(d.granted, out.Lease)
+		d.leases = append(d.leases, out.Lease)
+		d.granted = append(d.granted, out.Lease)
 		d.leaseTTLs[out.Lease] = milliseconds(in.TtlMs)
 	}
 	return out.GetLease()
@@ -297,7 +300,8 @@ func (d *Dialog) checkWaiter(p *place, isFirst bool) (missing error) {
 		return nil
 	}
 	p.waiting.Close()
-	p.token, p.waiting = responses[0].FencingToken, nil
+	p.token = responses[0].FencingToken
+	p.waiting = nil
 	d.tokens[p.request.Name] = p.token
 	d.Count("waiting calls predicted in dialogs", 1)
 	return nil
@@ -346,7 +350,8 @@ func (d *Dialog) denyWaiters(ctx context.Context) {
 func (d *Dialog) unlock(ctx context.Context) {
 	in := draw(d, &storepb.UnlockRequest{})
 	if queue := d.queues[in.Name]; len(queue) > 0 && slices.Contains(d.leases, queue[0].request.Lease) && !d.OneIn(3) {
-		in.Lease, in.FencingToken = queue[0].request.Lease, dialog.Pick(d.Session, 0, queue[0].token, queue[0].token+1)
+		in.Lease = queue[0].request.Lease
+		in.FencingToken = dialog.Pick(d.Session, 0, queue[0].token, queue[0].token+1)
 	}
 	out, ok := callStore(ctx, d, "Store.Unlock", storepb.StoreClient.Unlock, in, (*prediction).unlock)
 	if ok && out.Released {

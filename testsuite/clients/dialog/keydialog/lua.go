@@ -116,9 +116,13 @@ func (g luaGenerator) text(depth int) luaText {
 
 // textOf applies an operation to a text. Its other arguments have the given depth.
 func (g luaGenerator) textOf(a luaText, depth int) luaText {
-	b, n, i, j := g.text(depth/2), g.number(depth), g.Rand.IntN(13)-6, g.Rand.IntN(13)-6
+	b := g.text(depth / 2)
+	n := g.number(depth)
+	i := g.Rand.IntN(13) - 6
+	j := g.Rand.IntN(13) - 6
 	position := func(i int) int { return max(i+(len(a.value)+1)*int(count(i < 0)), 0) }
-	from, to := max(position(i), 1), min(position(j), len(a.value))
+	from := max(position(i), 1)
+	to := min(position(j), len(a.value))
 	reversed := []byte(a.value)
 	slices.Reverse(reversed)
 	document, _ := json.MarshalIndent(map[string]any{"k": []any{nil, false, n.value, a.value}}, "", " ") // All of it can be encoded.
@@ -155,9 +159,12 @@ func (g luaGenerator) textOf(a luaText, depth int) luaText {
 
 func (g luaGenerator) formatted(a luaText, n luaNumber) luaText {
 	width := dialog.Pick(g.Session, "", "1", "8", "-8")
-	flags, precision := dialog.Pick(g.Session, "", "+", "0", " "), fmt.Sprint(".", g.Rand.IntN(5))
-	asText, asInteger := "%"+width+dialog.Pick(g.Session, "", precision)+"s", "%"+flags+width+"d"
-	asFloat, asUnsigned := "%"+flags+width+precision+dialog.Pick(g.Session, "f", "e", "g", "E", "G"), "%"+width+dialog.Pick(g.Session, "x", "X", "o")
+	flags := dialog.Pick(g.Session, "", "+", "0", " ")
+	precision := fmt.Sprint(".", g.Rand.IntN(5))
+	asText := "%" + width + dialog.Pick(g.Session, "", precision) + "s"
+	asInteger := "%" + flags + width + "d"
+	asFloat := "%" + flags + width + precision + dialog.Pick(g.Session, "f", "e", "g", "E", "G")
+	asUnsigned := "%" + width + dialog.Pick(g.Session, "x", "X", "o")
 	return dialog.Pick(g.Session,
 		computed(fmt.Sprintf(asText+"%%", a.value), "string.format('%s%%%%', %v)", asText, a),
 		computed(fmt.Sprintf(asInteger, int64(n.value)), "string.format('%s', %v)", asInteger, n),
@@ -168,14 +175,18 @@ func (g luaGenerator) formatted(a luaText, n luaNumber) luaText {
 
 // list changes a table, and joins its elements.
 func (g luaGenerator) list(a, b luaText) luaText {
-	values, source := []string{a.value, "m"}, fmt.Sprintf("local t = {%v, 'm'}", a)
+	values := []string{a.value, "m"}
+	source := fmt.Sprintf("local t = {%v, 'm'}", a)
 	for range g.Rand.IntN(6) {
-		at, added := g.Rand.IntN(len(values)+1), g.text(0)
+		at := g.Rand.IntN(len(values) + 1)
+		added := g.text(0)
 		switch kind := g.Rand.IntN(5); {
 		case kind == 0 && at < len(values):
-			values, source = slices.Delete(values, at, at+1), fmt.Sprintf("%s; table.remove(t, %d)", source, at+1)
+			values = slices.Delete(values, at, at+1)
+			source = fmt.Sprintf("%s; table.remove(t, %d)", source, at+1)
 		case kind == 1:
-			values, source = append(values, added.value), fmt.Sprintf("%s; t[#t + 1] = %v", source, added)
+			values = append(values, added.value)
+			source = fmt.Sprintf("%s; t[#t + 1] = %v", source, added)
 		case kind == 2:
 			slices.Sort(values)
 			source += "; table.sort(t)"
@@ -183,7 +194,8 @@ func (g luaGenerator) list(a, b luaText) luaText {
 			slices.SortFunc(values, func(x, y string) int { return strings.Compare(y, x) })
 			source += "; table.sort(t, function(x, y) return x > y end)"
 		default:
-			values, source = slices.Insert(values, at, added.value), fmt.Sprintf("%s; table.insert(t, %d, %v)", source, at+1, added)
+			values = slices.Insert(values, at, added.value)
+			source = fmt.Sprintf("%s; table.insert(t, %d, %v)", source, at+1, added)
 		}
 	}
 	return computed(strings.Join(values, b.value), "(function() %s; return table.concat(t, %v) end)()", source, b)
@@ -192,9 +204,11 @@ func (g luaGenerator) list(a, b luaText) luaText {
 // packed returns the hexadecimal form of what struct.pack makes of a number.
 func (g luaGenerator) packed(n luaNumber) luaText {
 	size := dialog.Pick(g.Session, 1, 2, 4, 8)
-	format, data := fmt.Sprint("i", size), binary.LittleEndian.AppendUint64(nil, uint64(int64(whole(n).value)))[:size]
+	format := fmt.Sprint("i", size)
+	data := binary.LittleEndian.AppendUint64(nil, uint64(int64(whole(n).value)))[:size]
 	if g.OneIn(3) {
-		format, data = "d", binary.LittleEndian.AppendUint64(nil, math.Float64bits(whole(n).value))
+		format = "d"
+		data = binary.LittleEndian.AppendUint64(nil, math.Float64bits(whole(n).value))
 	}
 	order := dialog.Pick(g.Session, "<", ">")
 	if order == ">" {
@@ -222,8 +236,13 @@ func (g luaGenerator) number(depth int) luaNumber {
 }
 
 func (g luaGenerator) numberOf(a, b luaNumber, t luaText) luaNumber {
-	x, y, i, j := a.value, b.value, whole(a), whole(b)
-	u, v, power := uint32(int64(i.value)), uint32(int64(j.value)), g.Rand.IntN(12)
+	x := a.value
+	y := b.value
+	i := whole(a)
+	j := whole(b)
+	u := uint32(int64(i.value))
+	v := uint32(int64(j.value))
+	power := g.Rand.IntN(12)
 	signed := func(word uint32) float64 { return float64(int32(word)) }
 	return dialog.Pick(g.Session,
 		computed(x+y, "%v + %v", a, b), computed(x-y, "%v - %v", a, b), computed(x*y, "%v * %v", a, b), computed(x/y, "%v / %v", a, b),

@@ -38,7 +38,9 @@ var balanced = strings.Repeat(`\((?:[^()]|`, maxText/2-1) + `\([^()]*\)` + strin
 // luaPattern draws a pattern with one capture. Its regular expression matches only at the start.
 func (g luaGenerator) luaPattern() (string, *regexp.Regexp) {
 	items := 1 + g.Rand.IntN(3)
-	pattern, same, captured := "", "^", g.Rand.IntN(items)
+	pattern := ""
+	same := "^"
+	captured := g.Rand.IntN(items)
 	for i := range items {
 		class := dialog.Pick(g.Session, luaClasses...)
 		repetition := dialog.Pick(g.Session, [][2]string{{"", ""}, {"*", "*"}, {"+", "+"}, {"-", "*?"}, {"?", "?"}}...)
@@ -49,10 +51,12 @@ func (g luaGenerator) luaPattern() (string, *regexp.Regexp) {
 		if i == captured {
 			item = [2]string{"(" + item[0] + ")", "(" + item[1] + ")"}
 		}
-		pattern, same = pattern+item[0], same+item[1]
+		pattern = pattern + item[0]
+		same = same + item[1]
 	}
 	if g.OneIn(5) {
-		pattern, same = pattern+"$", same+"$"
+		pattern = pattern + "$"
+		same = same + "$"
 	}
 	return pattern, regexp.MustCompile(same)
 }
@@ -60,12 +64,15 @@ func (g luaGenerator) luaPattern() (string, *regexp.Regexp) {
 // matchIn applies one of the functions that take a pattern.
 func (g luaGenerator) matchIn(a luaText) luaText {
 	pattern, same := g.luaPattern()
-	found, atStart, limit := "nil", "nil", 1+g.Rand.IntN(4)
+	found := "nil"
+	atStart := "nil"
+	limit := 1 + g.Rand.IntN(4)
 	var captures []string
 	var replaced strings.Builder
 	for at := 0; at <= len(a.value); {
 		rest := a.value[at:]
-		match, kept := same.FindStringSubmatch(rest), rest[:min(len(rest), 1)]
+		match := same.FindStringSubmatch(rest)
+		kept := rest[:min(len(rest), 1)]
 		if match == nil {
 			replaced.WriteString(kept)
 			at++

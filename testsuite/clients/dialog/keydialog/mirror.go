@@ -115,7 +115,9 @@ func (m *mirror) isWithdrawn() bool { return !m.condition.Permits(m.ranges()...)
 func (d *Dialog) open(ctx context.Context, m *mirror) {
 	ctx, cancel := context.WithCancel(ctx)
 	m.node = d.anyNode()
-	at, request, s := m.node, m.request, d.Fork()
+	at := m.node
+	request := m.request
+	s := d.Fork()
 	m.inbox = dialog.Collect(cancel, func(add func(*storepb.WatchResponse)) error { return m.api(ctx, s, m.client, at, request, add) })
 }
 

@@ -117,10 +117,12 @@ func (d *Dialog) collectLock() {
 	in := &storepb.LockRequest{Name: d.lockName(), Lease: d.lease(), Value: fmt.Append(nil, d.Rand.Uint32()), WaitMs: wait}
 	c := collectStore(d, "Store.Lock", storepb.StoreClient.Lock, in, nil)
 	join := func(m *Dialog) []*Dialog {
-		after, token := m.clone(), c.out.GetFencingToken()
+		after := m.clone()
+		token := c.out.GetFencingToken()
 		if at := m.placeOf(in.Name, in.Lease); at >= 0 {
 			shared := after.queues[in.Name][at]
-			shared.claimant, shared.token = in, cmp.Or(shared.token, token)
+			shared.claimant = in
+			shared.token = cmp.Or(shared.token, token)
 			return dialog.If(token == 0 || token == shared.token, after)
 		}
 		after.queues[in.Name] = append(after.queues[in.Name], &place{request: in, claimant: in, token: token})
@@ -129,7 +131,8 @@ func (d *Dialog) collectLock() {
 		return append(dialog.If(token == 0 || token > m.tokens[in.Name], after), dialog.If(m.leaseTTLs[in.Lease] == 0, m)...)
 	}
 	learn := func(m *Dialog) []*Dialog {
-		p, at := m.predict(in), m.placeOf(in.Name, in.Lease)
+		p := m.predict(in)
+		at := m.placeOf(in.Name, in.Lease)
 		if status.Code(c.err) == codes.Aborted {
 			return dialog.If(at < 0, m)
 		}
@@ -145,7 +148,8 @@ func (d *Dialog) collectLock() {
 	}
 	c.Steps = append(c.Steps, join, learn, leave)
 
-	unlock, send := &storepb.UnlockRequest{Name: in.Name, Lease: in.Lease}, c.Send
+	unlock := &storepb.UnlockRequest{Name: in.Name, Lease: in.Lease}
+	send := c.Send
 	c.Send = func(ctx context.Context) string {
 		description := send(ctx)
 		unlock.FencingToken = cmp.Or(c.out.GetFencingToken(), math.MaxUint64)

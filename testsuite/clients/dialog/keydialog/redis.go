@@ -107,7 +107,8 @@ func (s *socket) send(ctx context.Context, pipeline ...command) (reply any) {
 		return nil
 	}
 	// With pauses, some commands arrive when earlier ones have finished, and others are in flight.
-	pauses, longest := rand.New(rand.NewPCG(s.Rand.Uint64(), 0)), dialog.Pick(s.Session, 0, time.Millisecond, 10*time.Millisecond)
+	pauses := rand.New(rand.NewPCG(s.Rand.Uint64(), 0))
+	longest := dialog.Pick(s.Session, 0, time.Millisecond, 10*time.Millisecond)
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	writing.Go(func() {

@@ -108,7 +108,8 @@ func (x *execution) edit(key, value string) {
 
 // onKeys executes a command whose number of arguments has been checked.
 func (x *execution) onKeys(cmd command) any {
-	name, args := cmd.name(), cmd[1:]
+	name := cmd.name()
+	args := cmd[1:]
 	switch name {
 	case "PING":
 		require(len(args) < 2)
@@ -171,7 +172,8 @@ func isNow(reply any) bool {
 func (x *execution) read(name, key string, args []string) any {
 	var from, to int64
 	if name == "GETRANGE" {
-		from, to = integer(args[0]), integer(args[1])
+		from = integer(args[0])
+		to = integer(args[1])
 	}
 	x.use(dialog.Read, key)
 	e, found := x.keys.Get(key)
@@ -220,7 +222,8 @@ const maxAtomic = 1024
 
 func (x *execution) setSeveral(name string, pairs []string) any {
 	require(len(pairs)%2 == 0)
-	anyExists, distinct := false, map[string]bool{}
+	anyExists := false
+	distinct := map[string]bool{}
 	for pair := range slices.Chunk(pairs, 2) {
 		x.mayPut(map[bool]dialog.Permission{true: dialog.Write, false: dialog.ReadWrite}[name == "MSET"], pair[0])
 		anyExists = anyExists || x.get(pair[0]) != nil
@@ -247,7 +250,8 @@ const elapsed time.Duration = -1
 
 // ttlOf converts the argument of an option of SET.
 func ttlOf(option string, n int64) time.Duration {
-	scale, now := int64(1000), time.Now().UnixMilli()
+	scale := int64(1000)
+	now := time.Now().UnixMilli()
 	if strings.HasPrefix(option, "P") {
 		scale = 1
 	}
@@ -267,7 +271,8 @@ func ttlOf(option string, n int64) time.Duration {
 // options returns the options of a command. Those with a time exclude each other, and also
 // the first of the flags.
 func options(args []string, flags ...string) (set map[string]bool, ttl func() time.Duration) {
-	set, ttl = map[string]bool{}, func() time.Duration { return 0 }
+	set = map[string]bool{}
+	ttl = func() time.Duration { return 0 }
 	kinds := map[string]bool{}
 	for ; len(args) > 0; args = args[1:] {
 		option := args[0]
@@ -293,7 +298,8 @@ func options(args []string, flags ...string) (set map[string]bool, ttl func() ti
 func (x *execution) set(key, value string, args []string) any {
 	has, ttlOption := options(args, "KEEPTTL", "NX", "XX", "GET")
 	require(!has["NX"] || !has["XX"])
-	next, old := Entry{Value: value, TTL: ttlOption()}, x.get(key)
+	next := Entry{Value: value, TTL: ttlOption()}
+	old := x.get(key)
 	if has["NX"] || has["XX"] || has["GET"] {
 		x.use(dialog.Read, key)
 	}
@@ -327,7 +333,8 @@ func (x *execution) set(key, value string, args []string) any {
 // overwrite executes APPEND and SETRANGE.
 func (x *execution) overwrite(key string, args []string) any {
 	e, found := x.keys.Get(key)
-	at, text := int64(len(e.Value)), args[len(args)-1]
+	at := int64(len(e.Value))
+	text := args[len(args)-1]
 	if len(args) > 1 {
 		at = integer(args[0])
 		require(at >= 0)

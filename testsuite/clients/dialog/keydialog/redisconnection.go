@@ -51,7 +51,8 @@ func (c *connection) check(cmd command, got any) error {
 		c.reject(cmd, before)
 		return nil
 	}
-	predicted, outcome := matches(got, want), dialog.Served
+	predicted := matches(got, want)
+	outcome := dialog.Served
 	if !predicted {
 		outcome = outcomeOfReply(got)
 	}
@@ -88,7 +89,11 @@ func (c *connection) reject(cmd command, before state) {
 }
 
 func (c *connection) endTransaction() {
-	c.inMulti, c.aborted, c.watchFailed, c.queued, c.watched = false, false, false, nil, nil
+	c.inMulti = false
+	c.aborted = false
+	c.watchFailed = false
+	c.queued = nil
+	c.watched = nil
 }
 
 func (c *connection) isWellFormed(cmd command) bool {
@@ -162,12 +167,15 @@ func (x *execution) queue(cmd command) any {
 }
 
 func (x *execution) exec(got any) any {
-	queued, watched, failed := x.queued, x.watched, x.aborted || x.watchFailed
+	queued := x.queued
+	watched := x.watched
+	failed := x.aborted || x.watchFailed
 	x.endTransaction()
 	if failed {
 		return failure("EXECABORT")
 	}
-	changed, mayHaveChanged := false, false
+	changed := false
+	mayHaveChanged := false
 	for key, then := range watched {
 		now, _ := x.keys.Get(key)
 		changed = changed || now.written != then.written
@@ -175,7 +183,9 @@ func (x *execution) exec(got any) any {
 	}
 	x.nested = true
 	elements, _ := got.([]any)
-	before, keys, replies := x.state, x.keys.Clone(), []any{}
+	before := x.state
+	keys := x.keys.Clone()
+	replies := []any{}
 	for i, cmd := range queued {
 		var element any
 		if i < len(elements) {
@@ -187,8 +197,11 @@ func (x *execution) exec(got any) any {
 		return exceeded // The node may find that before it checks the watched keys.
 	}
 	if changed || mayHaveChanged && got == nil {
-		before.cached, before.mayBeCached = x.cached, x.mayBeCached
-		x.state, x.keys, x.stored = before, keys, nil
+		before.cached = x.cached
+		before.mayBeCached = x.mayBeCached
+		x.state = before
+		x.keys = keys
+		x.stored = nil
 		return nil
 	}
 	if slices.ContainsFunc(replies, isExceeded) {
@@ -213,14 +226,16 @@ func isOnConnection(name string) bool {
 
 // onConnection executes any command but those that begin or end a transaction.
 func (x *execution) onConnection(cmd command, got any) any {
-	name, args := cmd.name(), cmd[1:]
+	name := cmd.name()
+	args := cmd[1:]
 	switch {
 	case !isOnConnection(name):
 		return x.onKeys(cmd)
 	case strings.HasPrefix(name, "EVAL"):
 		return x.eval(cmd, got)
 	case name == "UNWATCH":
-		x.watched, x.watchFailed = nil, false
+		x.watched = nil
+		x.watchFailed = false
 		return "OK"
 	case name == "HELLO":
 		return x.hello(args)
@@ -237,7 +252,8 @@ func (x *execution) onConnection(cmd command, got any) any {
 func isValidName(name string) bool { return !strings.ContainsAny(name, " \x00") }
 
 func (x *execution) hello(args []string) any {
-	protocol, name := x.protocol, x.name
+	protocol := x.protocol
+	name := x.name
 	if len(args) > 0 {
 		if protocol, _ = parseInteger(args[0]); protocol != 2 && protocol != 3 {
 			return failure("NOPROTO")
@@ -247,7 +263,8 @@ func (x *execution) hello(args []string) any {
 			name = option[1]
 		}
 	}
-	x.protocol, x.name = protocol, name
+	x.protocol = protocol
+	x.name = name
 	return containing(`"server" "redis"`, fmt.Sprintf(`"proto" %d`, protocol), `"role" "master"`, `"modules" []`)
 }
 

@@ -76,7 +76,8 @@ func (c *connection) inScript(name string, steps ...command) command {
 // claims that it has not.
 func (x *execution) isCached(missing bool) bool {
 	if x.mayBeCached {
-		x.cached, x.mayBeCached = !missing, false
+		x.cached = !missing
+		x.mayBeCached = false
 	}
 	return x.cached
 }
@@ -84,7 +85,8 @@ func (x *execution) isCached(missing bool) bool {
 // load compiles a script.
 func (x *execution) load(source string) {
 	require(source == x.script)
-	x.cached, x.mayBeCached = true, false
+	x.cached = true
+	x.mayBeCached = false
 }
 
 func (x *execution) manageScripts(name string, args []string) any {
@@ -93,7 +95,8 @@ func (x *execution) manageScripts(name string, args []string) any {
 		x.load(args[0])
 		return []byte(shaOf(x.script))
 	case "SCRIPT FLUSH":
-		x.cached, x.mayBeCached = false, false
+		x.cached = false
+		x.mayBeCached = false
 		return "OK"
 	case "SCRIPT KILL":
 		return failure("NOTBUSY")
@@ -132,7 +135,8 @@ func (x *execution) eval(cmd command, got any) any {
 		} else if failed {
 			reply = failure("") // A script gets the error with another text.
 		}
-		replies, words = append(replies, reply), words[1+n:]
+		replies = append(replies, reply)
+		words = words[1+n:]
 	}
 	if ending == ExceedLimit {
 		return exceeded

@@ -234,10 +234,12 @@ func wrap[M proto.Message](oneof M, message proto.Message) M {
 
 // transact checks a transaction, which send passes to a node. It often reads the keys back.
 func (d *Dialog) transact(ctx context.Context, name string, in *storepb.TxnRequest, send func(context.Context, storepb.StoreClient) (*storepb.TxnResponse, result)) {
-	store, predict := d.storeAt(d.anyNode()), (*prediction).txn
+	store := d.storeAt(d.anyNode())
+	predict := (*prediction).txn
 	if d.OneIn(3) && d.suitsGo(in) {
 		predict = (*prediction).txnOfGo
-		name, send = "Go "+name, func(ctx context.Context, _ storepb.StoreClient) (*storepb.TxnResponse, result) {
+		name = "Go " + name
+		send = func(ctx context.Context, _ storepb.StoreClient) (*storepb.TxnResponse, result) {
 			return d.txnInGo(ctx, in)
 		}
 	}
@@ -322,9 +324,13 @@ func (d *Dialog) mayOmitPrefix(prefix *[]byte, start, end []byte) {
 func (d *Dialog) list(ctx context.Context) {
 	in := draw(d, &storepb.ListRequest{})
 	d.mayOmitPrefix(&in.Prefix, in.Start, in.End)
-	name, send, predict := "Go Store.List", d.listInGo, (*prediction).list
+	name := "Go Store.List"
+	send := d.listInGo
+	predict := (*prediction).list
 	if d.OneIn(2) || d.Go == nil {
-		name, send, predict = "KV.List", d.listInKV, (*prediction).listPage
+		name = "KV.List"
+		send = d.listInKV
+		predict = (*prediction).listPage
 	}
 	if d.OneIn(2) || len(in.After) > 0 || len(d.predict(in).errors) > 0 {
 		callStore(ctx, d, "Store.List", storepb.StoreClient.List, in, (*prediction).listPage)

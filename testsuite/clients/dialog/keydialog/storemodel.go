@@ -77,7 +77,8 @@ func (p *prediction) txn(in *storepb.TxnRequest, got *storepb.TxnResponse) *stor
 	for _, c := range in.Conditions {
 		holds = p.holds(c) && holds
 	}
-	before, out := p.keys.Clone(), &storepb.TxnResponse{Succeeded: true}
+	before := p.keys.Clone()
+	out := &storepb.TxnResponse{Succeeded: true}
 	for i, op := range in.Operations {
 		var real *storepb.Result
 		if i < len(got.GetResults()) {
@@ -94,7 +95,8 @@ func (p *prediction) txn(in *storepb.TxnRequest, got *storepb.TxnResponse) *stor
 	// It is not specified whether a false condition or an operation that is impossible is reported.
 	p.tolerated = append(p.tolerated, p.errors...)
 	p.errors = slices.DeleteFunc(slices.Clone(p.errors), func(c codes.Code) bool { return c != codes.InvalidArgument })
-	p.keys, p.Grows = before, dialog.NoGrowth
+	p.keys = before
+	p.Grows = dialog.NoGrowth
 	return &storepb.TxnResponse{}
 }
 
@@ -195,14 +197,17 @@ func (p *prediction) put(in *storepb.PutRequest) (key string) {
 
 func (p *prediction) store(key string, e Entry, keepTTL bool) {
 	if old, _ := p.keys.Get(key); keepTTL {
-		e.TTL, e.Lease = old.TTL, old.Lease
+		e.TTL = old.TTL
+		e.Lease = old.Lease
 	}
 	p.keys.Put(key, e)
-	p.Grows, p.MayGrow = dialog.BulkGrowth, dialog.BulkGrowth
+	p.Grows = dialog.BulkGrowth
+	p.MayGrow = dialog.BulkGrowth
 }
 
 func (p *prediction) setTTL(in *storepb.SetTTLRequest) (changed bool) {
-	key, ttl := p.key(in.Key, dialog.ReadWrite), p.duration(in.TtlMs, 0, maxTTL)
+	key := p.key(in.Key, dialog.ReadWrite)
+	ttl := p.duration(in.TtlMs, 0, maxTTL)
 	e, found := p.keys.Get(key)
 	changed = found && (e.TTL == 0 && ttl != 0 || e.TTL != 0 && !in.IfNoTtl)
 	if old, _ := p.Keys.Get(key); len(old.Value) > smallValue {
@@ -233,7 +238,8 @@ func (p *prediction) span(needs dialog.Permission, prefix, start, end []byte) di
 
 // listPage predicts a list over gRPC, which ends with the pair that fills its page.
 func (p *prediction) listPage(in *storepb.ListRequest, got *storepb.ListResponse) *storepb.ListResponse {
-	out, size := p.list(in, got), 0
+	out := p.list(in, got)
+	size := 0
 	for i, entry := range out.Entries {
 		if size >= pageBytes {
 			return &storepb.ListResponse{Entries: out.Entries[:i], Count: uint64(i), More: true}
@@ -245,7 +251,8 @@ func (p *prediction) listPage(in *storepb.ListRequest, got *storepb.ListResponse
 
 // list predicts a list in the Go client, which has no pages.
 func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *storepb.ListResponse {
-	start, end := in.Start, in.End
+	start := in.Start
+	end := in.End
 	switch after := string(in.After); {
 	case after == "":
 	case !in.Reverse:
@@ -272,7 +279,8 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 		if e, _ := p.keys.Get(key); !in.KeysOnly {
 			entry.Value = []byte(e.Value)
 		}
-		out.Entries, out.Count = append(out.Entries, entry), out.Count+1
+		out.Entries = append(out.Entries, entry)
+		out.Count = out.Count + 1
 	}
 	return out
 }

@@ -170,8 +170,11 @@ func (d *Dialog) undo(ctx context.Context, req *kvpb.Request) {
 
 // asOperator lets the operator make the calls of do.
 func (d *Dialog) asOperator(do func()) {
-	client, condition := d.Client, d.Condition
-	d.Client, d.Condition = d.Operator, &dialog.Condition{Name: condition.Name}
+	client := d.Client
+	condition := d.Condition
+	d.Client = d.Operator
+	d.Condition = &dialog.Condition{Name: condition.Name}
 	do()
-	d.Client, d.Condition = client, condition
+	d.Client = client
+	d.Condition = condition
 }
