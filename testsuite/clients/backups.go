@@ -76,8 +76,8 @@ func (r *Run) Export() *Backup {
 	b := *d.chosen
 	b.pairs = slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return !r.ledger.Knows(string(p.Key)) })
 	b.reached = r.ledger.Newest()
-	if tenants, ok := driverOf[*tenantDriver](r); ok {
-		b.leases = tenants.leases()
+	if holders, ok := driverOf[*leaseHolderDriver](r); ok {
+		b.leases = holders.leases()
 	}
 	return &b
 }
@@ -253,7 +253,7 @@ func sameContent(got, want []client.Pair) error {
 func (r *Run) Restore(ctx context.Context, b *Backup) error {
 	s, a := r.stream("restore", 0), r.actor(1)
 	r.versionBase = max(b.newest, b.reached)
-	r.drivers = append(r.drivers, &heir{actor: a, backup: b, random: r.stream("heir", 0), restoredAt: time.Now(), done: make(chan error, 1)})
+	r.drivers = append(r.drivers, &restoredCheck{actor: a, backup: b, random: r.stream("heir", 0), restoredAt: time.Now(), done: make(chan error, 1)})
 	r.recordRestored(b)
 	// Even a rejection is retried, because a new cluster may not have its feature level yet.
 	if err := insist(ctx, "the restore", func(int) error { return a.restoreOnce(ctx, s, b) }); err != nil {
@@ -272,7 +272,8 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 		read.States, read.Return = statesOf(got.Pairs), r.ledger.Now()
 		r.ledger.Add(read)
 		found := resultsByKey(got.Pairs)
-		// The ledger checks that no key has expired early, and the heir checks locks and leases.
+		// The ledger checks that no key has expired early, and restoredCheck checks locks and
+		// leases.
 		foreign := func(p client.Pair) bool { return isForeign(string(p.Key)) }
 		want := slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return foreign(p) || p.TTL != 0 && !found[string(p.Key)].Found })
 		got.Pairs = slices.DeleteFunc(got.Pairs, foreign)

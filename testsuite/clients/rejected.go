@@ -13,7 +13,7 @@ import (
 
 // rejectCalls requires, in the background, that rejected transactions do not extend a lease that
 // they use. It gives up at any error, since other checks cover those.
-func (d *tenantDriver) rejectCalls(a *actor) {
+func (d *leaseHolderDriver) rejectCalls(a *actor) {
 	// The lease must be older than the error of a TTL, or a renewal would not show.
 	const ttl, age = 10 * time.Second, ttlSlack * 3 / 2
 	if _, fewLeases := d.plan.Limits[limit.Leases]; fewLeases || !d.upgraded() {

@@ -109,7 +109,7 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 	if _, planned := driverOf[*backupDriver](r); cfg.Backups && !planned {
 		r.drivers = append(r.drivers, newBackups(r))
 	}
-	if d := newTenants(r); d != nil {
+	if d := newLeaseHolders(r); d != nil {
 		r.drivers = append(r.drivers, d)
 	}
 	if cfg.DialRedis != nil {

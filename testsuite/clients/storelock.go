@@ -129,7 +129,7 @@ func (l *storeLease) requireSuccession(s *rand.Rand, c *claim) error {
 	return err
 }
 
-// privatePrefix begins the names of locks that only one tenant uses.
+// privatePrefix begins the names of locks that only one lease holder uses.
 const privatePrefix = "private-"
 
 func privateLock(s *rand.Rand) string { return fmt.Sprintf("%s%x", privatePrefix, s.Uint32()) }

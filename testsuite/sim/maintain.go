@@ -35,11 +35,11 @@ const handOverTries = 8
 func (r *runner) handOver(group raft.GroupID) bool {
 	timeout := r.plan.Settings.ElectionTimeout
 	for limit := r.world.Now().Add(recoveryBound(r.plan)); ; {
-		heirs, ready := r.heirs(group)
+		successors, ready := r.successors(group)
 		if ready {
 			break
 		}
-		if heirs == 0 || r.world.Now() > limit || !r.pass(timeout) {
+		if successors == 0 || r.world.Now() > limit || !r.pass(timeout) {
 			return !r.world.Stopped()
 		}
 	}
@@ -53,9 +53,9 @@ func (r *runner) handOver(group raft.GroupID) bool {
 	return false
 }
 
-// heirs counts the running voters of a group beside its leader, and reports whether one has the
-// whole log: catching up may take long.
-func (r *runner) heirs(group raft.GroupID) (n int, ready bool) {
+// successors counts the running voters of a group beside its leader, and reports whether one has
+// the whole log: catching up may take long.
+func (r *runner) successors(group raft.GroupID) (n int, ready bool) {
 	leader := r.cluster.LeaderOf(group)
 	if leader == 0 {
 		return 0, false

@@ -260,7 +260,8 @@ func (d *Dialog) Restore(ctx context.Context, site *Site) *Standby {
 	d.expect(c, got.Keys, len(site.Keys.Keys.All()))
 	d.replaceKeyspaces(ctx, c, site, s.origin)
 	// The same restore has nothing left to do, and any other finds the cluster in use.
-	c, other := s.command(), dialog.Pick(d.Session, d.backups...)
+	c = s.command()
+	other := dialog.Pick(d.Session, d.backups...)
 	d.choose(c, other)
 	if other != s.origin {
 		c.refusal = embedded.Denied

@@ -138,14 +138,14 @@ func (d *Dialog) callOf(r Request) *call {
 		if d.OneIn(4) { // The server chooses the ID.
 			c.request = &etcdpb.LeaseGrantRequest{TTL: grant.TTL}
 			grant.ID = d.Rand.Int64() | 1
-			c.blur = func() error {
+			c.checkAndClearVariableFields = func() error {
 				grant.ID = c.response.(*etcdpb.LeaseResponse).ID
 				return nil
 			}
 		}
 	}
 	if c.method == etcdtest.TimeToLive {
-		c.blur = func() error {
+		c.checkAndClearVariableFields = func() error {
 			if l := c.response.(*etcdpb.LeaseResponse); l.GrantedTTL != 0 && (l.TTL > l.GrantedTTL || l.TTL < l.GrantedTTL-LastingTTL/100) {
 				return errors.New("the lease must have nearly all of its time")
 			}
@@ -264,7 +264,7 @@ func (d *Dialog) status() *call {
 	for _, r := range d.Model.Records(0) {
 		size += int64(len(r.Kv.GetKey()) + len(r.Kv.GetValue()))
 	}
-	c.blur = func() error {
+	c.checkAndClearVariableFields = func() error {
 		s := c.response.(*etcdpb.StatusResponse)
 		switch {
 		case strings.Contains(strings.Join(s.Errors, " "), "NOSPACE") != d.alarmed():
@@ -287,7 +287,7 @@ func (d *Dialog) alarm() *call {
 		want.Alarms = []*etcdpb.AlarmMember{{Alarm: etcdpb.AlarmMember_NOSPACE}}
 	}
 	c := headerOnly(etcdtest.Alarm, req, want)
-	c.blur = func() error {
+	c.checkAndClearVariableFields = func() error {
 		got := c.response.(*etcdpb.AlarmResponse)
 		for _, a := range got.Alarms {
 			a.MemberID -= got.Header.MemberId
@@ -300,7 +300,7 @@ func (d *Dialog) alarm() *call {
 func (d *Dialog) memberList() *call {
 	req := fields.Fill(&etcdpb.MemberListRequest{}, d.Rand, nil)
 	c := headerOnly(etcdtest.MemberList, req, &etcdpb.MemberListResponse{})
-	c.blur = func() error {
+	c.checkAndClearVariableFields = func() error {
 		list := c.response.(*etcdpb.MemberListResponse)
 		responder := func(m *etcdpb.Member) bool { return m.ID == list.Header.MemberId }
 		incomplete := func(m *etcdpb.Member) bool { return m.Name == "" || len(m.ClientURLs) == 0 }
@@ -329,7 +329,7 @@ func (d *Dialog) snapshot() *call {
 		})
 	}
 	c.response = &etcdpb.SnapshotResponse{Header: &etcdpb.ResponseHeader{ClusterId: 1, MemberId: 1, RaftTerm: 1, Revision: d.Model.Revision()}}
-	c.blur = func() error {
+	c.checkAndClearVariableFields = func() error {
 		const checksum = 32 // It follows in a part of its own, and does not count.
 		if slices.ContainsFunc(sizes, func(size int) bool { return size != len(file) && size != len(file)-checksum }) {
 			return fmt.Errorf("the parts announce %v bytes, but the file has %d", sizes, len(file))

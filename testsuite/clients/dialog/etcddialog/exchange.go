@@ -27,8 +27,9 @@ type call struct {
 	predict func(*etcdmodel.Model) (proto.Message, error)
 	// demand is called with the model before the call.
 	demand func(*etcdmodel.Model) dialog.Demand
-	// blur removes more of the response than WithoutVariables does, after checking it. It may be nil.
-	blur func() error
+	// checkAndClearVariableFields handles fields of the response that WithoutVariables leaves. It
+	// may be nil.
+	checkAndClearVariableFields func() error
 
 	response proto.Message
 	err      error
@@ -95,8 +96,8 @@ func (d *Dialog) send(ctx context.Context, c *call, port etcdtest.Client) {
 			d.Violate("etcd/header", "%s {%v} returned the incomplete header {%v}", c.method.Name, c.request, h)
 		}
 	}
-	if c.blur != nil {
-		if err := c.blur(); err != nil {
+	if c.checkAndClearVariableFields != nil {
+		if err := c.checkAndClearVariableFields(); err != nil {
 			d.Violate("etcd/response", "%s {%v} returned {%v}: %v", c.method.Name, c.request, c.response, err)
 		}
 	}

@@ -271,8 +271,8 @@ type observer struct {
 	at        int
 	name      []byte
 	inbox     *dialog.Inbox[etcdpb.LeaderResponse]
-	// leaders has the states of the winning key, from the last one that was received. A nil stands for
-	// a time without a leader. The stream may skip any state but the last.
+	// leaders has the states of the winning key, from the last one that was received. A nil stands
+	// for a time without a leader. The stream may skip any state but the last.
 	leaders  []*etcdpb.KeyValue
 	received *etcdpb.KeyValue
 }
@@ -328,7 +328,8 @@ func (o *observer) check() (ended bool, missing error) {
 			o.Violate("etcd/observe", "an observer of %q received {%v}, but the leaders since its last response are %v, or it has lost its permission", o.name, resp, o.leaders)
 			break
 		}
-		o.leaders, o.received = o.leaders[at:], o.leaders[at]
+		o.received = o.leaders[at]
+		o.leaders = o.leaders[at:]
 		o.Checked(name(etcdtest.Observe), resp)
 	}
 	if textOf(err) == denied && o.isWithdrawn() {

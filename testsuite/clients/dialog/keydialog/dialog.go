@@ -70,7 +70,7 @@ type Dialog struct {
 func (d *Dialog) Round(ctx context.Context) {
 	steps := append(slices.Concat(d.keySteps(), d.leaseSteps(), d.lockSteps(), d.goSteps()),
 		dialog.Step{Method: "Watch", Weight: 3, Do: d.watch},
-		dialog.Step{Weight: 1, Do: d.trespass},
+		dialog.Step{Weight: 1, Do: d.sendForbiddenCalls},
 		dialog.Step{Weight: 1, Do: d.EveryCommand},
 		dialog.Step{Weight: 5, Do: d.RandomPipeline},
 		dialog.Step{Weight: 2, Do: d.scanAll},

@@ -297,7 +297,8 @@ func (d *Dialog) scanAll(ctx context.Context) {
 			if d.OneIn(4) {
 				continue
 			}
-			if got, cursor = append(got, page...), next; cursor == "0" {
+			got = append(got, page...)
+			if cursor = next; cursor == "0" {
 				break
 			}
 		}

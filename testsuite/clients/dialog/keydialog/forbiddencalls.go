@@ -25,7 +25,7 @@ var userKinds = []kvpb.RequestKind{
 	kvpb.RequestKind_OPEN_SESSION, kvpb.RequestKind_KEEP_ALIVE, kvpb.RequestKind_CLOSE_SESSION,
 }
 
-func (d *Dialog) trespass(ctx context.Context) {
+func (d *Dialog) sendForbiddenCalls(ctx context.Context) {
 	const requests = 120
 	if d.Condition.Grants == nil {
 		return
@@ -42,7 +42,7 @@ func (d *Dialog) trespass(ctx context.Context) {
 		var err error
 		d.Call(ctx, "KV.Do", func(ctx context.Context) { resp, err = d.sendRequest(ctx, req) })
 		d.Logf("the request {%v} returned {%v} (%v)", req, resp, err)
-		if err := d.checkTrespass(req, resp); err != nil {
+		if err := d.checkForbiddenCall(req, resp); err != nil {
 			d.Violate("kv/permissions", "the request {%v} returned {%.1000v}, but %v: the client has only %q", req, resp, err, d.Condition.Grants)
 		}
 		if resp.GetCode() == kvpb.Code_OK {
@@ -122,8 +122,8 @@ func (d *Dialog) sendRequest(ctx context.Context, req *kvpb.Request) (*kvpb.Resp
 	}
 }
 
-// checkTrespass returns an error if a response, which may be nil, reveals or changes too much.
-func (d *Dialog) checkTrespass(req *kvpb.Request, resp *kvpb.Response) error {
+// checkForbiddenCall returns an error if a response, which may be nil, reveals or changes too much.
+func (d *Dialog) checkForbiddenCall(req *kvpb.Request, resp *kvpb.Response) error {
 	if code := resp.GetCode(); code != kvpb.Code_OK && code != kvpb.Code_CONDITION_FAILED {
 		return nil
 	}

@@ -24,12 +24,12 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/sim/workload/snapshots"
 )
 
-// tenantDriver runs tenants: clients that take one lease of the Store service after the other, and
-// play random scenes with its keys and locks. Plans lack them, because the simulation has no Store.
-// After healing, each scene is played until it succeeds.
-type tenantDriver struct {
+// leaseHolderDriver runs lease holders: clients that take one lease of the Store service after the
+// other, and play random scenes with its keys and locks. Plans lack them, because the simulation
+// has no Store. After healing, each scene is played until it succeeds.
+type leaseHolderDriver struct {
 	*Run
-	// names are the locks for which the tenants contend with each other and with the plan's
+	// names are the locks for which the holders contend with each other and with the plan's
 	// clients.
 	names []string
 	// endings has the leases whose end has not been checked yet.
@@ -39,20 +39,20 @@ type tenantDriver struct {
 	granted   []*storeLease
 }
 
-// newTenants returns nil in a third of the runs that have neither locks nor backups.
-func newTenants(r *Run) *tenantDriver {
+// newLeaseHolders returns nil in a third of the runs that have neither locks nor backups.
+func newLeaseHolders(r *Run) *leaseHolderDriver {
 	_, backups := driverOf[*backupDriver](r)
 	if r.cfg.DialGRPC == nil || r.stream("tenants", 0).IntN(3) == 0 && !backups && !locks.Workload.In(r.plan) {
 		return nil
 	}
-	d := &tenantDriver{Run: r, names: []string{"a"}}
+	d := &leaseHolderDriver{Run: r, names: []string{"a"}}
 	for _, c := range locks.Workload.Of(r.plan) {
 		d.names = append(d.names, c.Name)
 	}
 	return d
 }
 
-// scene is something that a tenant does with a lease. It checks what it sees, and returns an error
+// scene is something that a holder does with a lease. It checks what it sees, and returns an error
 // if it could not be completed.
 type scene struct {
 	name string
@@ -61,7 +61,7 @@ type scene struct {
 	often int
 }
 
-func (d *tenantDriver) scenes() []scene {
+func (d *leaseHolderDriver) scenes() []scene {
 	return []scene{
 		{"attaching keys", (*storeLease).attach, 4},
 		{"reading keys", (*storeLease).readKeys, 2},
@@ -76,13 +76,13 @@ func (d *tenantDriver) scenes() []scene {
 	}
 }
 
-func (d *tenantDriver) start() {
-	const tenants = 2
+func (d *leaseHolderDriver) start() {
+	const holders = 2
 	var drawn []scene
 	for _, sc := range d.scenes() {
 		drawn = append(drawn, slices.Repeat([]scene{sc}, sc.often)...)
 	}
-	for i := range tenants {
+	for i := range holders {
 		s := d.stream("tenant", i)
 		a := d.anyActor(s)
 		d.planned.Go(func() {
@@ -95,7 +95,7 @@ func (d *tenantDriver) start() {
 	}
 }
 
-func (d *tenantDriver) grant(a *actor, s *rand.Rand, ttl time.Duration) (*storeLease, error) {
+func (d *leaseHolderDriver) grant(a *actor, s *rand.Rand, ttl time.Duration) (*storeLease, error) {
 	l, err := a.grantLease(s, ttl)
 	if err == nil {
 		d.grantedMu.Lock()
@@ -105,14 +105,14 @@ func (d *tenantDriver) grant(a *actor, s *rand.Rand, ttl time.Duration) (*storeL
 	return l, err
 }
 
-func (d *tenantDriver) leases() []*storeLease {
+func (d *leaseHolderDriver) leases() []*storeLease {
 	d.grantedMu.Lock()
 	defer d.grantedMu.Unlock()
 	return slices.Clone(d.granted)
 }
 
 // live plays some scenes with a lease, and then ends it.
-func (d *tenantDriver) live(l *storeLease, s *rand.Rand, scenes []scene) {
+func (d *leaseHolderDriver) live(l *storeLease, s *rand.Rand, scenes []scene) {
 	stop := l.renew(s)
 	for n := 1 + s.IntN(8); n > 0 && l.end() == "" && !l.inDoubt && !d.healed(); n-- {
 		_ = plan.Pick(s, scenes...).play(l, s) // it may fail until healing
@@ -124,7 +124,7 @@ func (d *tenantDriver) live(l *storeLease, s *rand.Rand, scenes []scene) {
 
 // end revokes a lease or lets it expire, in the background, and requires that nothing of it
 // remains.
-func (d *tenantDriver) end(l *storeLease, s *rand.Rand, revoke bool) {
+func (d *leaseHolderDriver) end(l *storeLease, s *rand.Rand, revoke bool) {
 	s = fork(s)
 	d.endings.start(d.Run, fmt.Sprintf("the end of lease %s", l), func() {
 		// What a lease gets late in its life must not last any longer. These calls may fail.
@@ -155,7 +155,7 @@ func (a *actor) unlessImpossible(err error) error {
 }
 
 // finish plays each scene successfully. One of the leases then expires, and the others are revoked.
-func (d *tenantDriver) finish(ctx context.Context) error {
+func (d *leaseHolderDriver) finish(ctx context.Context) error {
 	s, a := d.stream("tenant/final", 0), d.actor(1)
 	for waited := 0; waited < 3 && !d.upgraded(); waited++ { // a node that stays dead prevents the upgrade
 		sleep.For(ctx, time.Second)
@@ -195,7 +195,7 @@ func (d *tenantDriver) finish(ctx context.Context) error {
 }
 
 // contend acquires a lock that others want too, and uses it. The lease may keep it until its end.
-func (d *tenantDriver) contend(l *storeLease, s *rand.Rand) (err error) {
+func (d *leaseHolderDriver) contend(l *storeLease, s *rand.Rand) (err error) {
 	name := plan.Pick(s, d.names...)
 	var h *holding
 	if i := slices.IndexFunc(l.held, func(h *holding) bool { return slices.Contains(d.names, h.name) }); i >= 0 {
@@ -321,7 +321,7 @@ func (l *storeLease) closeGoLease(s *rand.Rand) error {
 
 // backUp takes a backup, if the run has backups, while leases of both kinds have keys and locks.
 // They last long enough to be examined after a restore.
-func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
+func (d *leaseHolderDriver) backUp(short *storeLease, s *rand.Rand) error {
 	const ttl = 10 * time.Second
 	if _, wanted := driverOf[*backupDriver](d.Run); !wanted {
 		return nil
@@ -357,7 +357,7 @@ func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 
 // smallPagesTime returns the time that a backup needs for its round trips if the plan makes pages
 // small, and otherwise 0.
-func (d *tenantDriver) smallPagesTime() time.Duration {
+func (d *leaseHolderDriver) smallPagesTime() time.Duration {
 	// The driver reads a snapshot in pages, with a scan, and again for an incremental backup.
 	const passes = 3
 	const typicalPairBytes = 32

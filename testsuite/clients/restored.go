@@ -15,9 +15,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/sim/workload/backups"
 )
 
-// heir examines what a restored cluster has inherited besides keys and values: TTLs, versions,
-// locks and leases. It runs alongside the workloads.
-type heir struct {
+// restoredCheck examines what a restored cluster has inherited besides keys and values: TTLs,
+// versions, locks and leases. It runs alongside the workloads.
+type restoredCheck struct {
 	*actor
 	backup *Backup
 	random *rand.Rand
@@ -43,20 +43,20 @@ func RestoreAndCheck(ctx context.Context, cfg Config, b *Backup) (*Result, error
 	return r.Check(), err
 }
 
-func (h *heir) wrong(aspect, format string, args ...any) {
-	h.run.violate(backups.Oracle, aspect, format, args...)
+func (c *restoredCheck) wrong(aspect, format string, args ...any) {
+	c.run.violate(backups.Oracle, aspect, format, args...)
 }
 
-func (h *heir) start() {
-	h.run.background.Go(func() {
-		ctx := h.run.ctx
-		h.done <- errors.Join(h.checkTTLs(ctx), h.checkVersions(ctx), h.checkLocks(ctx), h.checkLeases(ctx))
+func (c *restoredCheck) start() {
+	c.run.background.Go(func() {
+		ctx := c.run.ctx
+		c.done <- errors.Join(c.checkTTLs(ctx), c.checkVersions(ctx), c.checkLocks(ctx), c.checkLeases(ctx))
 	})
 }
 
-func (h *heir) finish(ctx context.Context) error {
+func (c *restoredCheck) finish(ctx context.Context) error {
 	select {
-	case err := <-h.done:
+	case err := <-c.done:
 		return err
 	case <-ctx.Done():
 		return errors.New("the restored keys could not be read, its locks not acquired, or its leases not revoked")
@@ -65,11 +65,11 @@ func (h *heir) finish(ctx context.Context) error {
 
 // checkTTLs requires that permanent keys stay permanent, and that the others have the TTL that they
 // had left.
-func (h *heir) checkTTLs(ctx context.Context) error {
+func (c *restoredCheck) checkTTLs(ctx context.Context) error {
 	const perKind = 12
 	var permanent, expiring []client.Pair
-	for _, i := range h.random.Perm(len(h.backup.pairs)) {
-		switch p := h.backup.pairs[i]; {
+	for _, i := range c.random.Perm(len(c.backup.pairs)) {
+		switch p := c.backup.pairs[i]; {
 		case isForeign(string(p.Key)):
 		case p.TTL == 0 && len(permanent) < perKind:
 			permanent = append(permanent, p)
@@ -78,19 +78,19 @@ func (h *heir) checkTTLs(ctx context.Context) error {
 		}
 	}
 	for _, p := range slices.Concat(expiring, permanent) {
-		got, err := h.insistOn(ctx, client.Op{Kind: client.KindGet, Key: p.Key, ReadTTL: true})
+		got, err := c.insistOn(ctx, client.Op{Kind: client.KindGet, Key: p.Key, ReadTTL: true})
 		if err != nil {
 			return err
 		}
 		if got.Version != p.Version { // the ledger decides whether it may have changed
 			continue
 		}
-		least := h.run.minLifetime(p.TTL) - time.Since(h.restoredAt) - ttlSlack
-		if (got.TTL == 0) != (p.TTL == 0) || got.TTL < least || got.TTL > h.backup.longestTTL(&p)+ttlSlack {
-			h.wrong("ttl", "key %q has a TTL of %v in the backup, and of %v at most %v after the restore", p.Key, p.TTL, got.TTL, time.Since(h.restoredAt))
+		least := c.run.minLifetime(p.TTL) - time.Since(c.restoredAt) - ttlSlack
+		if (got.TTL == 0) != (p.TTL == 0) || got.TTL < least || got.TTL > c.backup.longestTTL(&p)+ttlSlack {
+			c.wrong("ttl", "key %q has a TTL of %v in the backup, and of %v at most %v after the restore", p.Key, p.TTL, got.TTL, time.Since(c.restoredAt))
 		}
 		if p.TTL != 0 {
-			h.run.count("TTLs compared after a restore", 1)
+			c.run.count("TTLs compared after a restore", 1)
 		}
 	}
 	return nil
@@ -98,14 +98,14 @@ func (h *heir) checkTTLs(ctx context.Context) error {
 
 // checkVersions requires that new versions, in most partitions, exceed all that the old cluster has
 // assigned, even after the backup.
-func (h *heir) checkVersions(ctx context.Context) error {
+func (c *restoredCheck) checkVersions(ctx context.Context) error {
 	for i := range 8 {
-		got, err := h.insistOn(ctx, client.Op{Kind: client.KindPut, Key: fmt.Appendf(nil, "heir/%x", h.random.Uint32()), Value: []byte{byte(i)}})
+		got, err := c.insistOn(ctx, client.Op{Kind: client.KindPut, Key: fmt.Appendf(nil, "heir/%x", c.random.Uint32()), Value: []byte{byte(i)}})
 		if err != nil {
 			return err
 		}
-		if got.Version <= h.run.versionBase {
-			h.wrong("version", "a write got version %d, but the old cluster had reached %d", got.Version, h.run.versionBase)
+		if got.Version <= c.run.versionBase {
+			c.wrong("version", "a write got version %d, but the old cluster had reached %d", got.Version, c.run.versionBase)
 		}
 	}
 	return nil
@@ -113,10 +113,10 @@ func (h *heir) checkVersions(ctx context.Context) error {
 
 // checkLocks acquires each lock that had a queue in the backup. The guards of that queue must then
 // fail.
-func (h *heir) checkLocks(ctx context.Context) error {
+func (c *restoredCheck) checkLocks(ctx context.Context) error {
 	var names []string
 	guards := map[string][]client.Item{}
-	for _, p := range h.backup.pairs {
+	for _, p := range c.backup.pairs {
 		if core.IsLockKey(p.Key) {
 			name := string(p.Key[len("lock/{"):bytes.LastIndex(p.Key, []byte("}/"))])
 			if guards[name] == nil {
@@ -126,45 +126,45 @@ func (h *heir) checkLocks(ctx context.Context) error {
 		}
 	}
 	for _, name := range names {
-		if err := insist(ctx, fmt.Sprintf("acquiring the restored lock %q", name), func(int) error { return h.succeed(ctx, name, guards[name]) }); err != nil {
+		if err := insist(ctx, fmt.Sprintf("acquiring the restored lock %q", name), func(int) error { return c.succeed(ctx, name, guards[name]) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *heir) succeed(ctx context.Context, name string, former []client.Item) error {
-	lock, err := h.client().Lock(ctx, name, client.LockOptions{TTL: time.Second})
+func (c *restoredCheck) succeed(ctx context.Context, name string, former []client.Item) error {
+	lock, err := c.client().Lock(ctx, name, client.LockOptions{TTL: time.Second})
 	if err != nil {
 		return err
 	}
-	held := h.holdingOf(name, lock)
+	held := c.holdingOf(name, lock)
 	held.acquired()
 	defer func() {
 		held.releasing()
-		unlocking, cancel := context.WithTimeout(ctx, h.config.RequestTimeout)
+		unlocking, cancel := context.WithTimeout(ctx, c.config.RequestTimeout)
 		defer cancel()
 		_ = lock.Unlock(unlocking) // if it fails, the lock expires
 	}()
 	for _, guard := range former {
-		holds, err := h.guardHolds(h.random, guard)
+		holds, err := c.guardHolds(c.random, guard)
 		if err != nil {
 			return err
 		}
 		if holds {
-			h.wrong("two-guards", "lock %q was acquired with token %d, but the guard of token %d from the backup still holds", name, held.token, guard.ExpectVersion)
+			c.wrong("two-guards", "lock %q was acquired with token %d, but the guard of token %d from the backup still holds", name, held.token, guard.ExpectVersion)
 		}
 	}
-	h.run.count("locks of a backup acquired after its restore", 1)
+	c.run.count("locks of a backup acquired after its restore", 1)
 	return nil
 }
 
 // checkLeases requires that the keys of each lease of Store last for their TTL, and are gone once
 // any call has reported the end of the lease.
-func (h *heir) checkLeases(ctx context.Context) error {
-	for _, old := range h.backup.leases {
-		l, left := &storeLease{actor: h.actor, id: old.id, ttl: old.ttl, exact: old.exact}, old.ttl
-		for _, p := range h.backup.pairs {
+func (c *restoredCheck) checkLeases(ctx context.Context) error {
+	for _, old := range c.backup.leases {
+		l, left := &storeLease{actor: c.actor, id: old.id, ttl: old.ttl, exact: old.exact}, old.ttl
+		for _, p := range c.backup.pairs {
 			if p.Leased && bytes.HasPrefix(p.Key, l.prefix()) {
 				l.keys, left = append(l.keys, leasedKey{p.Key, true}), min(left, p.TTL)
 			}
@@ -172,19 +172,19 @@ func (h *heir) checkLeases(ctx context.Context) error {
 		if len(l.keys) == 0 {
 			continue
 		}
-		l.aliveUntil = h.restoredAt.Add(h.run.minLifetime(left))
-		if l.readKeys(h.random) == nil && l.certain() {
-			h.run.count("Store leases ended after a restore", 1)
+		l.aliveUntil = c.restoredAt.Add(c.run.minLifetime(left))
+		if l.readKeys(c.random) == nil && l.certain() {
+			c.run.count("Store leases ended after a restore", 1)
 		}
 		l.aliveUntil = time.Time{}                                                                           // from now on any call may end it
-		_ = plan.Pick(h.random, l.revoke, l.revoke, l.inspect, l.keepAlive, l.attach, l.lockAlone)(h.random) // it checks its reply
+		_ = plan.Pick(c.random, l.revoke, l.revoke, l.inspect, l.keepAlive, l.attach, l.lockAlone)(c.random) // it checks its reply
 		err := insist(ctx, fmt.Sprintf("revoking the restored lease %s", l), func(int) error {
 			if l.end() == "" {
-				if err := l.revoke(h.random); err != nil {
+				if err := l.revoke(c.random); err != nil {
 					return err
 				}
 			}
-			return l.requireGone(h.random)
+			return l.requireGone(c.random)
 		})
 		if err != nil {
 			return err
@@ -193,8 +193,8 @@ func (h *heir) checkLeases(ctx context.Context) error {
 	return nil
 }
 
-// lifetime returns how long a key of the backup lives at least after the restore. The heir ends the
-// leases of Store.
+// lifetime returns how long a key of the backup lives at least after the restore. restoredCheck
+// ends the leases of Store.
 func (b *Backup) lifetime(p *client.Pair) time.Duration {
 	if p.Leased && slices.ContainsFunc(b.leases, func(l *storeLease) bool { return bytes.HasPrefix(p.Key, l.prefix()) }) {
 		return 0
