@@ -1,41 +1,45 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
-	"slices"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
+	"github.com/holdfastdb/holdfast/internal/testcache"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/server"
-	"github.com/holdfastdb/holdfast/kv/server/servertest"
-	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
-// startCluster starts an empty cluster of one node and four partitions in this process. It returns
-// a client of the cluster, and a function that stops both.
+// exampleServer starts the program that serves the clusters, and returns its input and output. It
+// exits with this process.
+var exampleServer = sync.OnceValues(func() (io.Writer, io.Reader) {
+	const program = "github.com/holdfastdb/holdfast/internal/tools/exampleserver"
+	check(testcache.DependOn(context.Background(), program))
+	cmd := exec.Command("go", "run", "-buildvcs=false", program)
+	cmd.Stderr = os.Stderr
+	requests, err := cmd.StdinPipe()
+	check(err)
+	addresses, err := cmd.StdoutPipe()
+	check(err)
+	check(cmd.Start())
+	return requests, addresses
+})
+
+// startCluster starts an empty cluster of one node and four partitions. It returns a client of the
+// cluster, and a function that closes it.
 func startCluster() (c *client.Client, stop func()) {
-	var e example
-	cluster := servertest.Start(&e, 1, func(cfg *server.Config) {
-		cfg.Partitions = 4
-		cfg.Replicas = 1
-		// Files in memory also work on a system that runs no servers.
-		cfg.FS = storage.Files(vfs.NewMem())
-	})
-	return servertest.Dial(&e, cluster.Endpoints()...), e.stop
-}
-
-// example stands in for the testing.T that examples do not have.
-type example struct{ cleanups []func() }
-
-func (*example) Helper()            {}
-func (*example) Fatal(args ...any)  { panic(fmt.Sprint(args...)) }
-func (e *example) Cleanup(f func()) { e.cleanups = append(e.cleanups, f) }
-
-func (e *example) stop() {
-	for _, cleanup := range slices.Backward(e.cleanups) {
-		cleanup()
-	}
+	requests, addresses := exampleServer()
+	_, err := fmt.Fprintln(requests)
+	check(err)
+	var address string
+	_, err = fmt.Fscanln(addresses, &address)
+	check(err)
+	c, err = client.Dial(context.Background(), client.Config{Endpoints: []string{address}, RequestTimeout: 10 * time.Minute})
+	check(err)
+	return c, func() { _ = c.Close() }
 }
 
 // check stands in for the error handling of a real program.

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// The examples run against a server in this process (startCluster). The guides in docs/develop
-// quote them, and a test in internal/lint keeps the quotations up to date.
+// The examples run against a real server (startCluster). The guides in docs/develop quote them,
+// and a test in internal/lint keeps the quotations up to date.
 
 // This example is only compiled, because it needs a cluster at these addresses.
 func ExampleDial() {

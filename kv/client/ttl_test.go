@@ -12,7 +12,7 @@ import (
 // These TTLs are so long, and so far apart, that the duration of a test does not matter.
 const shortTTL, longTTL = 100 * time.Hour, 1000 * time.Hour
 
-// ttlTest is a client of a real server with four partitions, which runs in this process.
+// ttlTest is a client of a real server with four partitions.
 type ttlTest struct {
 	*testing.T
 	c *client.Client

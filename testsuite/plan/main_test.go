@@ -7,6 +7,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	// Importing the workloads would compile all their dependencies once more. The tests that need
+	// them are in sim/workload/all.
+	Register([]Workload{})
 	gc.Ease()
 	m.Run()
 }

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,104 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/holdfastdb/holdfast/internal/testsize"
 )
-
-func encoded(t require.TestingT, p *Plan) string {
-	var b bytes.Buffer
-	require.NoError(t, p.Encode(&b))
-	return b.String()
-}
-
-// Goal: every kind of fault is drawn, and plans with all of them are valid and survive their file.
-// Method: draw many seeds, encode and decode.
-func TestDrawnPlansOfAllKindsSurviveTheirFile(t *testing.T) {
-	testsize.Require(t, testsize.Full)
-	seen := make(map[FaultKind]int)
-	for seed := range uint64(400) {
-		p := Draw(seed)
-		again, err := Decode(strings.NewReader(encoded(t, p)))
-		require.NoError(t, err, "seed %d", seed)
-		require.Equal(t, p, again)
-		require.Equal(t, p, Draw(seed))
-		for i := range p.Faults {
-			seen[p.Faults[i].Kind]++
-		}
-	}
-	for _, k := range slices.Concat(swarm, memberChanges, ClientFaults, rare, []FaultKind{HangDisk, RankLinks, LoseFile, FuseFile}) {
-		require.Positive(t, seen[k], "%s", k)
-		delete(seen, k)
-	}
-	require.Empty(t, seen)
-}
-
-// Goal: most nodes keep their data and return, whichever of them leads. Method: count the nodes
-// that faults of drawn plans may cost, in the worst case.
-func TestDrawnFaultsLeaveAMajority(t *testing.T) {
-	losing := 0
-	for seed := range uint64(400) {
-		p := Draw(seed)
-		lost := make(map[string]bool)
-		for _, n := range p.StayDead {
-			lost[fmt.Sprint(n)] = true
-		}
-		for i, f := range p.Faults {
-			switch f.Kind {
-			case HangDisk, BitRot, LoseFile, Misdirect, FailRead, Wipe:
-				name := fmt.Sprint(f.Targets[0])
-				if f.Leader {
-					name = fmt.Sprintf("leader at %d", i)
-				}
-				lost[name] = true
-				losing++
-			}
-		}
-		if len(lost) > 0 {
-			require.Greater(t, p.Nodes, 2*len(lost), "seed %d", seed)
-		}
-	}
-	require.Greater(t, losing, 50)
-}
-
-// Goal: a plan can be executed whatever is removed from it (PLAN-2). Method: remove each fault of
-// drawn plans, and all but each.
-func TestPlansStayValidWhenFaultsAreRemoved(t *testing.T) {
-	for seed := range uint64(60) {
-		p := Draw(seed)
-		faults := p.Faults
-		for i := range faults {
-			p.Faults = append(append([]Fault(nil), faults[:i]...), faults[i+1:]...)
-			require.NoError(t, p.Validate(), "seed %d without fault %d", seed, i)
-			p.Faults = faults[i : i+1]
-			require.NoError(t, p.Validate(), "seed %d with fault %d only", seed, i)
-		}
-	}
-}
-
-// Goal: with leases no clock drifts more than leases allow for. Method: drawn plans.
-func TestDriftStaysWithinTheBoundOfLeases(t *testing.T) {
-	leases, atBound := 0, 0
-	for seed := range uint64(300) {
-		p := Draw(seed)
-		if !p.Settings.LeaseReads {
-			continue
-		}
-		leases++
-		require.False(t, p.Settings.NoCheckQuorum)
-		for _, f := range p.Faults {
-			if f.Kind != ClockDrift {
-				continue
-			}
-			require.LessOrEqual(t, max(f.Param, -f.Param), int64(p.Settings.MaxClockDrift), "seed %d", seed)
-			if max(f.Param, -f.Param) == int64(p.Settings.MaxClockDrift) {
-				atBound++
-			}
-		}
-	}
-	require.Positive(t, leases)
-	require.Positive(t, atBound)
-}
 
 // Goal: each part has its own random stream, so that drawing one does not change the others
 // (PLAN-1). Method: the same seed with and without changes of members.
@@ -176,4 +80,16 @@ func TestPlansThatMakeNoSenseAreRefused(t *testing.T) {
 		spoil(p)
 		require.ErrorContains(t, p.Validate(), why)
 	}
+}
+
+func FuzzIndent(f *testing.F) {
+	f.Add([]byte(`{"a":[{"b":[1,{"c":"\\\"]"}]},{}],"d":{},"e":[],"f":{"g":[[1],[2]]}}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var compact, again bytes.Buffer
+		if json.Compact(&compact, data) != nil {
+			return
+		}
+		require.NoError(t, json.Compact(&again, indent(compact.Bytes())))
+		require.Equal(t, compact.String(), again.String())
+	})
 }

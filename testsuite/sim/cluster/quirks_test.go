@@ -24,6 +24,8 @@ func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)      {}
 func (blind) Requested(*Member, *kvpb.Request) func(*kvpb.Response) { return nil }
 func (blind) Observer() node.Observer                               { return nil }
 
+func init() { plan.Register([]plan.Workload{}) } // The nodes of these tests have no clients.
+
 // start starts one node with quirks, which lasts for ten seconds.
 func start(t *testing.T, q plan.Quirks) (*netsim.World, *Cluster, *host) {
 	p := plan.Draw(1)

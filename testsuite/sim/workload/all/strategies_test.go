@@ -1,4 +1,4 @@
-package plan
+package all_test
 
 import (
 	"reflect"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/property"
 	"github.com/holdfastdb/holdfast/internal/testsize"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // Goal: with each strategy a plan is a function of its seed and its parents, can be executed, and
@@ -19,13 +20,13 @@ func TestEveryStrategyMakesSoundPlans(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64Range(0, 1<<50).Draw(t, "seed")
 		sharded := rapid.Bool().Draw(t, "sharded")
-		draws := []func() *Plan{
-			func() *Plan { return DrawFocused(seed, sharded) },
-			func() *Plan { return DrawRanked(seed, sharded) },
-			func() *Plan {
-				p := Swarm(seed, sharded)
+		draws := []func() *plan.Plan{
+			func() *plan.Plan { return plan.DrawFocused(seed, sharded) },
+			func() *plan.Plan { return plan.DrawRanked(seed, sharded) },
+			func() *plan.Plan {
+				p := plan.Swarm(seed, sharded)
 				for generation := range uint64(5) {
-					p = Mutate(seed+generation, p, DrawRanked(seed+generation, sharded))
+					p = plan.Mutate(seed+generation, p, plan.DrawRanked(seed+generation, sharded))
 				}
 				return p
 			},
@@ -46,8 +47,8 @@ func TestStrategiesDoWhatTheySay(t *testing.T) {
 	focused, ranked := 0, 0
 	const seeds = 200
 	for seed := range uint64(seeds) {
-		of := make(map[Class]int)
-		p := DrawFocused(seed, seed%2 == 0)
+		of := make(map[plan.Class]int)
+		p := plan.DrawFocused(seed, seed%2 == 0)
 		for i := range p.Faults {
 			of[p.Faults[i].Kind.Class]++
 		}
@@ -56,10 +57,10 @@ func TestStrategiesDoWhatTheySay(t *testing.T) {
 				focused++
 			}
 		}
-		r := DrawRanked(seed, seed%2 == 0)
+		r := plan.DrawRanked(seed, seed%2 == 0)
 		var end time.Duration
 		for i := range r.Faults {
-			if f := &r.Faults[i]; f.Kind == RankLinks && f.At == end {
+			if f := &r.Faults[i]; f.Kind == plan.RankLinks && f.At == end {
 				end += f.For
 			}
 		}
@@ -76,9 +77,9 @@ func TestStrategiesDoWhatTheySay(t *testing.T) {
 func TestMutationsAreSmall(t *testing.T) {
 	common, all := 0, 0
 	for seed := range uint64(100) {
-		parent, other := Draw(seed), Draw(seed+1000)
+		parent, other := plan.Draw(seed), plan.Draw(seed+1000)
 		before := encoded(t, parent)
-		child := Mutate(seed+5000, parent, other)
+		child := plan.Mutate(seed+5000, parent, other)
 		require.True(t, before == encoded(t, parent))
 		require.False(t, before == encoded(t, child), "seed %d", seed)
 		for i := range parent.Faults {
@@ -96,23 +97,23 @@ func TestMutationsAreSmall(t *testing.T) {
 
 // Goal: no kind is in the class of the network by mistake. Method: those that are.
 func TestKindsOfTheNetwork(t *testing.T) {
-	var network []FaultKind
-	for _, k := range Kinds() {
-		if k.Class == ClassNetwork {
+	var network []plan.FaultKind
+	for _, k := range plan.Kinds() {
+		if k.Class == plan.ClassNetwork {
 			network = append(network, k)
 		}
 	}
-	require.ElementsMatch(t, []FaultKind{
-		Isolate, Split, OneWay, Bridge, Ring, Clog, Swizzle, Throttle, RankLinks, ForgedOrder, LoseMessages, DelayMessages, ReplayMessages, Outsider,
+	require.ElementsMatch(t, []plan.FaultKind{
+		plan.Isolate, plan.Split, plan.OneWay, plan.Bridge, plan.Ring, plan.Clog, plan.Swizzle, plan.Throttle, plan.RankLinks, plan.ForgedOrder, plan.LoseMessages, plan.DelayMessages, plan.ReplayMessages, plan.Outsider,
 	}, network)
 }
 
 // Goal: each kind has a class, and Without removes just that class. Method: plans with all kinds.
 func TestWithoutTakesAwayOneClass(t *testing.T) {
-	seen := make(map[Class]bool)
+	seen := make(map[plan.Class]bool)
 	for seed := range uint64(100) {
-		p := Swarm(seed, seed%2 == 0)
-		for _, class := range Classes() {
+		p := plan.Swarm(seed, seed%2 == 0)
+		for _, class := range plan.Classes() {
 			q := p.Without(class)
 			require.NoError(t, q.Validate())
 			gone := 0
@@ -128,14 +129,14 @@ func TestWithoutTakesAwayOneClass(t *testing.T) {
 			}
 		}
 	}
-	require.Len(t, seen, len(Classes()))
+	require.Len(t, seen, len(plan.Classes()))
 }
 
 // More clients than sessions would make no progress, which the liveness oracle reports.
 func TestMutationsKeepRoomForTheSessions(t *testing.T) {
-	parent, other := Swarm(1, false), Swarm(2, false)
+	parent, other := plan.Swarm(1, false), plan.Swarm(2, false)
 	parent.Settings.MaxSessions, other.Settings.MaxSessions = 64, 8
 	for seed := range uint64(60) {
-		require.Equal(t, 64, Mutate(seed, parent, other).Settings.MaxSessions, "seed %d", seed)
+		require.Equal(t, 64, plan.Mutate(seed, parent, other).Settings.MaxSessions, "seed %d", seed)
 	}
 }

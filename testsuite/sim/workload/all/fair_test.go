@@ -1,4 +1,4 @@
-package plan_test
+package all_test
 
 import (
 	"testing"

@@ -1,8 +1,6 @@
-package plan
+package all_test
 
 import (
-	"bytes"
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -10,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-func encodedWithOnePut(t *testing.T) (*Plan, string) {
-	p := Draw(1)
+func encodedWithOnePut(t *testing.T) (*plan.Plan, string) {
+	p := plan.Draw(1)
 	p.Settings.Heartbeat = 1500 * time.Microsecond
-	p.Operations = []Operation{{At: 250 * time.Microsecond, Client: 1, Kind: history.Put, Key: "k", Value: `a "[{,: \`}}
+	p.Operations = []plan.Operation{{At: 250 * time.Microsecond, Client: 1, Kind: history.Put, Key: "k", Value: `a "[{,: \`}}
 	var file strings.Builder
 	require.NoError(t, p.Encode(&file))
 	return p, file.String()
@@ -25,7 +24,7 @@ func TestPlanFilesHaveDurationsAndNames(t *testing.T) {
 	p, file := encodedWithOnePut(t)
 	require.Contains(t, file, "\n"+`    "heartbeat": "1.5ms",`+"\n")
 	require.Contains(t, file, "\n"+`    {"at": "250us", "client": 1, "kind": "put", "key": "k", "value": "a \"[{,: \\"}`+"\n")
-	again, err := Decode(strings.NewReader(file))
+	again, err := plan.Decode(strings.NewReader(file))
 	require.NoError(t, err)
 	require.Equal(t, p, again)
 }
@@ -33,7 +32,7 @@ func TestPlanFilesHaveDurationsAndNames(t *testing.T) {
 func TestPlanFilesWithNumbersStillLoad(t *testing.T) {
 	p, file := encodedWithOnePut(t)
 	file = strings.NewReplacer(`"1.5ms"`, "1500000", `"at": "250us", "client": 1, "kind": "put"`, `"at": 250000, "client": 1, "kind": 2`).Replace(file)
-	again, err := Decode(strings.NewReader(file))
+	again, err := plan.Decode(strings.NewReader(file))
 	require.NoError(t, err)
 	require.Equal(t, p, again)
 }
@@ -45,19 +44,7 @@ func TestMistakesInPlanFilesAreExplained(t *testing.T) {
 		{`"1.5ms"`, `1.5`, `1.5 is not a duration`},
 		{`"kind": "put", "key": "k"`, `"kind": "set", "key": "k"`, `"set" is not an operation: use one of get, put, erase`},
 	} {
-		_, err := Decode(strings.NewReader(strings.Replace(file, c.old, c.new, 1)))
+		_, err := plan.Decode(strings.NewReader(strings.Replace(file, c.old, c.new, 1)))
 		require.ErrorContains(t, err, c.want)
 	}
-}
-
-func FuzzIndent(f *testing.F) {
-	f.Add([]byte(`{"a":[{"b":[1,{"c":"\\\"]"}]},{}],"d":{},"e":[],"f":{"g":[[1],[2]]}}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var compact, again bytes.Buffer
-		if json.Compact(&compact, data) != nil {
-			return
-		}
-		require.NoError(t, json.Compact(&again, indent(compact.Bytes())))
-		require.Equal(t, compact.String(), again.String())
-	})
 }
