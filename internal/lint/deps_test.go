@@ -45,6 +45,7 @@ var roles = []role{
 	{"checker/etcdcheck checker/etcdmodel", "* google.golang.org/protobuf/... kv/etcdpb", "store", false, "the model of etcd's API shares only the messages with the store"},
 	{"attack/...", "*", "store", false, "the faults for real processes work with any server"},
 	{"examples/attack/cmd/attack-embedded", "* pebble", "", false, "Pebble is one of the libraries that this wrapper puts under attack"},
+	{"testsuite/inprocess", "* grpc protobuf", "testsuite/inprocess/activity/... testsuite/inprocess/dialogs", false, "the engine names no activity: add a hook to Activity"},
 	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
 	{"cmd/... benchmarks/stores testsuite/live/... testsuite/clients/... testsuite/compat/etcdclients", "* grpc protobuf", "", false, "commands, benchmarks and live tests talk to real servers"},
 	{"testsuite/... internal/fields internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
@@ -194,4 +195,30 @@ func TestImportRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 	}
 	require.Zero(t, objections("kv/server/a.go internal/x", "internal/x/a_test.go testing"))
 	require.NotZero(t, objections("kv/server/a.go internal/x", "internal/x/a.go testing"), "a chain")
+}
+
+// testbedFolders are the folders of testsuite in the order of its README.
+var testbedFolders = []string{"plan", "sim", "search", "clients", "scenario", "inprocess", "live", "bugs", "compat", "work"}
+
+// Goal: each folder of testsuite imports only those before it. Method: read the imports of all
+// files but tests, which may use any engine.
+func TestTestbedFoldersImportOnlyEarlierOnes(t *testing.T) {
+	position := func(pkg string) int {
+		return slices.IndexFunc(testbedFolders, func(folder string) bool { return matches("testsuite/"+folder+"/...", pkg) })
+	}
+	var found []finding
+	for _, s := range loadTree(t) {
+		if !strings.HasPrefix(s.dir, "testsuite/") {
+			continue
+		}
+		if position(s.dir) < 0 {
+			found = append(found, s.found(s.file.Pos(), "is in a new folder"))
+		}
+		for _, spec := range s.file.Imports {
+			if !s.test && position(importPath(spec)) > position(s.dir) {
+				found = append(found, s.found(spec.Pos(), "imports %s, which comes later", importPath(spec)))
+			}
+		}
+	}
+	requireNone(t, found, "Move the code into a folder that may import what it needs; testsuite/README.md has their order.")
 }

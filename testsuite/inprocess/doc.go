@@ -2,10 +2,10 @@
 // kv/server with gRPC, TLS, Pebble, the Redis port and the HTTP port, and the clients of package
 // testsuite/clients. They run on a network and on disks in memory (packages memnet and memfs), in
 // the virtual time of testing/synctest. Package scenario schedules the faults. README.md describes
-// them and the checks.
+// them and the checks. The caller supplies the activities, such as those of package activity.
 //
-// The seed determines the plan and the Variant, but not the order of goroutines, so a run does not
-// repeat exactly.
+// The seed determines the plan and the Variant, but not the order of goroutines, so a run repeats
+// exactly only with a schedule.
 //
 // # Invariants
 //

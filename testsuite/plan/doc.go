@@ -11,7 +11,7 @@
 // and how their effects are counted. Each kind is declared with the others of its class
 // (process.go, network.go, speed.go, clock.go, disk.go, member.go, placement.go, client.go) and
 // listed in faults.go. In a run it acts on an ActiveFault, with the help of a Nemesis (package
-// run).
+// sim).
 //
 // Invariants:
 //

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/operations"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

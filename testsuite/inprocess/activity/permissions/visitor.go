@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/etcdapi"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/keydialog"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
