@@ -91,6 +91,7 @@ func (d *Dialog) send(ctx context.Context, c *call, port etcdtest.Client) {
 		return
 	}
 	d.Checked(name(c.method), c.request, c.response)
+	d.Note(name(c.method), true)
 	if h, hasHeader := c.response.(interface{ GetHeader() *etcdpb.ResponseHeader }); hasHeader {
 		if h := h.GetHeader(); h.GetClusterId() == 0 || h.GetMemberId() == 0 || h.GetRaftTerm() == 0 {
 			d.Violate("etcd/header", "%s {%v} returned the incomplete header {%v}", c.method.Name, c.request, h)
