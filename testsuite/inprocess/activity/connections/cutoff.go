@@ -33,6 +33,11 @@ func NewCutOff(r *inprocess.Run) *inprocess.Activity {
 	if s.IntN(3) == 0 || r.Plan.Settings.NoCheckQuorum || r.Plan.Has(plan.HangDisk) {
 		return nil
 	}
+	// Below the highest feature level an import ends watches in another way, and few other
+	// activities serve a keyspace there.
+	if !r.Plan.ReachesMaxLevel() && len(r.Cluster.KeyspaceNames) == 0 {
+		r.Cluster.ServeKeyspace("cut-off")
+	}
 	return &inprocess.Activity{Finale: func(ctx context.Context) error {
 		nodes := r.Cluster.DependentNodes()
 		if len(nodes) == 0 {
