@@ -268,6 +268,7 @@ func (t *keyspaceUsers) logIn(ctx context.Context, s *rand.Rand, n *inprocess.No
 	if t.check(n, who, access.Need{Permission: access.LogIn}, func() error { return port.Call(ctx, etcdtest.Authenticate, req, resp) }) == admitted {
 		t.remember(who, resp.Token)
 		t.run.Count("logins of keyspace users", 1)
+		t.run.NoteEtcdCall(etcdtest.Authenticate, port.JSON, true)
 	}
 }
 
