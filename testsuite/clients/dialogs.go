@@ -33,6 +33,10 @@ func (d dialogDriver) start() {
 		s := d.stream("dialogs", 1+i)
 		d.converse(s, d.makeCalls)
 	})
+	beforeFault, _ := d.beforeFault(s, 4*d.writeTime())
+	d.schedule(1, func(int) time.Duration { return beforeFault }, func(int) {
+		d.converse(d.stream("dialogs/large", 0), func(ctx context.Context, talk *keydialog.Dialog) { talk.ManyWrites(ctx, 130) })
+	})
 }
 
 // finish sends every Redis command to the cluster that has been through the faults, and sometimes
@@ -48,8 +52,6 @@ func (d dialogDriver) finish(context.Context) error {
 func (d dialogDriver) makeCalls(ctx context.Context, talk *keydialog.Dialog) {
 	const calls = 24
 	switch {
-	case talk.OneIn(8):
-		talk.ManyWrites(ctx, 130)
 	case !talk.OneIn(3):
 		talk.RandomPipeline(ctx)
 	case d.plan.Limits[limit.Leases] == 0: // A small limit leaves only room for the leases of the plan.
