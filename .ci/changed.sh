@@ -4,7 +4,8 @@
 
 readonly MODULE=github.com/holdfastdb/holdfast
 
-# find_changes exports CHANGED_FILES, CHANGED_PACKAGES (those that contain the files) and
+# find_changes exports CHANGED_LIST (a file with the names of the changed files, which can be too
+# many for the environment), CHANGED_PACKAGES (those that contain the files) and
 # AFFECTED_PACKAGES (those whose tests depend on the files), so that the steps inherit them. After a
 # change to the dependencies, it unsets SINCE instead.
 find_changes() {
@@ -12,15 +13,16 @@ find_changes() {
 		echo "$SCRIPT: SINCE must be a commit, such as origin/main or HEAD, not '$SINCE'" >&2
 		exit 64
 	fi
-	CHANGED_FILES=$(files_changed_since "$SINCE" | without .ci/rotation)
+	CHANGED_LIST=$PWD/$LOGS/changed
+	files_changed_since "$SINCE" | without .ci/rotation >"$CHANGED_LIST"
 	if changed '^go\.(mod|sum)$'; then
 		echo "the dependencies differ from $SINCE, so everything is checked"
 		unset SINCE TURN
 		return
 	fi
-	CHANGED_PACKAGES=$(changed_packages)
+	CHANGED_PACKAGES=$(packages_of <"$CHANGED_LIST")
 	AFFECTED_PACKAGES=$(affected_packages)
-	export SINCE CHANGED_FILES CHANGED_PACKAGES AFFECTED_PACKAGES
+	export SINCE CHANGED_LIST CHANGED_PACKAGES AFFECTED_PACKAGES
 }
 
 files_changed_since() {
@@ -33,7 +35,7 @@ among_lines() { grep -xF -e "$1" || true; }
 without() { grep -vxF -e "$1" || true; }
 
 # changed reports whether the name of a changed file matches a regular expression.
-changed() { [[ -z ${SINCE-} ]] || grep -qE "$1" <<<"$CHANGED_FILES"; }
+changed() { [[ -z ${SINCE-} ]] || grep -qE "$1" "$CHANGED_LIST"; }
 
 # affected reports whether the tests of a package depend on a changed file.
 affected() { grep -qxF "$1" <<<"$AFFECTED_PACKAGES"; }
@@ -52,7 +54,7 @@ imported_by() { git grep --untracked -hoE "\"$MODULE/[^\"]+" -- "$1/*.go" | sed 
 # changed_libraries prints the changed packages, without those in which only tests have changed. Such
 # a change does not affect their importers.
 changed_libraries() {
-	CHANGED_FILES=$(grep -vE '_test\.go$|/testdata/' <<<"${CHANGED_FILES-}" || true) changed_packages
+	{ grep -vE '_test\.go$|/testdata/' "${CHANGED_LIST:-/dev/null}" || true; } | packages_of
 }
 
 # importers_of_changes prints the packages that import a changed library directly.
@@ -63,10 +65,10 @@ importers_of_changes() {
 	done
 }
 
-# changed_packages prints the packages with a changed file. Files in a directory without Go code,
+# packages_of prints the packages of the files on its input. Files in a directory without Go code,
 # such as test data, belong to the nearest package above it, unless that is the root. Pages
 # belong to no package, except those whose commands testsuite/compat/tour runs.
-changed_packages() {
+packages_of() {
 	local file dir
 	while IFS= read -r file; do
 		case $file in docs/tour/* | docs/start/first-cluster.md) echo ./testsuite/compat/tour ;; esac
@@ -75,7 +77,7 @@ changed_packages() {
 		dir=${dir%%/testdata/*}
 		until [[ $dir == . ]] || compgen -G "$dir/*.go" >/dev/null; do dir=${dir%/*}; done
 		[[ $dir == . ]] || echo "$dir"
-	done <<<"$CHANGED_FILES" | sort -u
+	done | sort -u
 }
 
 # affected_packages prints the changed packages of the main module, and those that import one,
@@ -92,7 +94,7 @@ affected_packages() {
 		echo "$CHANGED_PACKAGES"
 		users "$library"
 		if $program; then users ./testsuite/live; fi # They build the program.
-		sed -nE 's,^(.*/)?([^/]*\.md)$,\2",p' <<<"$CHANGED_FILES" | while read -r page; do
+		sed -nE 's,^(.*/)?([^/]*\.md)$,\2",p' "$CHANGED_LIST" | while read -r page; do
 			git grep -lF "$page" -- '*_test.go' | directories || true
 		done
 		if changed '\.go$'; then echo ./testsuite/bugs/planted; fi # The edits of planted bugs must still apply.
