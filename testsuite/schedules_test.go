@@ -56,19 +56,19 @@ func TestSchedulesRepeatInProcessRuns(t *testing.T) {
 }
 
 // Goal: a failing run is saved with its schedule, fails again from the saved plan, and shrinks.
-// Method: the network is so slow that no client finishes.
+// Method: the disk is so slow that no client finishes.
 func TestAFailingInProcessRunRepeatsAndShrinks(t *testing.T) {
 	schedules := requireSchedules(t)
 	runner, err := scheduledRunner()
 	require.NoError(t, err)
-	p := &plan.Plan{Version: plan.Version, Seed: 1, Nodes: 1, Clients: 1, Settings: plan.ServerSettings(), HealAt: time.Second, Network: plan.Network{DelayBase: time.Minute}}
+	p := &plan.Plan{Version: plan.Version, Seed: 1, Nodes: 1, Clients: 1, Settings: plan.ServerSettings(), HealAt: time.Second, Disk: plan.Disk{FsyncBase: 5 * time.Second}}
 	for i := range 8 {
 		p.Operations = append(p.Operations, plan.Operation{Client: 1, Kind: history.Put, Key: "k", Value: fmt.Sprint("v", i)})
 	}
 	job := subprocess.Job{Plan: p, Schedule: schedules[0], Dir: t.TempDir()}
 	failed, err := runner.Run(t.Context(), job)
 	require.NoError(t, err)
-	require.Equal(t, verdict.Stalled, failed.Verdict.Outcome)
+	require.Equal(t, verdict.Stalled, failed.Verdict.Outcome, failed.Verdict.Reasons)
 
 	saved, _, err := sim.ReadPlan(job.Dir)
 	require.NoError(t, err)
