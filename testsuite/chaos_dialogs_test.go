@@ -19,7 +19,6 @@ var dialogScenes = []string{
 	"waiting calls predicted in dialogs", "calls in bursts of dialogs", "commands that a fault has stopped",
 	"calls that lost their permissions in dialogs", "arbitrary requests served to restricted users",
 	"damaged backups checked by commands", "clusters restored by commands", "clusters updated by commands", "quotas reached and left",
-	"large transactions predicted in dialogs",
 }
 
 // Goal: each call of each API, and each command, gets the response that a model predicts. Method:

@@ -33,19 +33,11 @@ func (d dialogDriver) start() {
 		s := d.stream("dialogs", 1+i)
 		d.converse(s, d.makeCalls)
 	})
-	beforeFault, _ := d.beforeFault(s, 4*d.writeTime())
-	d.schedule(1, func(int) time.Duration { return beforeFault }, func(int) {
-		d.converse(d.stream("dialogs/large", 0), func(ctx context.Context, talk *keydialog.Dialog) { talk.ManyWrites(ctx, 130) })
-	})
 }
 
-// finish sends every Redis command to the cluster that has been through the faults, and sometimes
-// transactions that would hardly get through during them.
+// finish sends every Redis command to the cluster that has been through the faults.
 func (d dialogDriver) finish(context.Context) error {
 	d.converse(d.stream("dialogs/healed", 0), func(ctx context.Context, talk *keydialog.Dialog) { talk.EveryCommand(ctx) })
-	if s := d.stream("dialogs/healed", 1); s.IntN(3) == 0 {
-		d.converse(s, func(ctx context.Context, talk *keydialog.Dialog) { talk.ManyWrites(ctx, plan.Pick(s, 130, 300, 1100)) })
-	}
 	return nil
 }
 

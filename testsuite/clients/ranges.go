@@ -9,14 +9,12 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/sim/model"
 	"github.com/holdfastdb/holdfast/testsuite/sim/workload/ranges"
 )
 
-// rangeDriver executes lists, range deletes and range transactions, and records each attempt in the
-// history.
+// rangeDriver executes lists and range transactions, and records each attempt in the history.
 type rangeDriver struct {
 	*Run
 	calls []ranges.Call
@@ -39,8 +37,7 @@ func (d *rangeDriver) start() {
 		switch {
 		case c.Txn:
 			d.txn(ctx, a, c)
-		case c.IsRangeDelete():
-			d.deleteRange(ctx, a, a.pick(s), c)
+		case c.IsRangeDelete(): // rangeDeleteDriver has its own, which need not be atomic before an upgrade.
 		case c.IsList():
 			d.list(ctx, a, a.pick(s), c)
 		default:
@@ -153,44 +150,6 @@ func (d *rangeDriver) batch(ctx context.Context, s *rand.Rand, a *actor, c *rang
 	x.complete(&got, op.Items)
 }
 
-// deleteRange calls Store.DeleteRange if f is Store, and otherwise Client.DeleteRange. It does
-// nothing before an upgrade, since a range delete may then work in steps.
-func (d *rangeDriver) deleteRange(ctx context.Context, a *actor, f frontEnd, c *ranges.Call) {
-	if !d.upgraded() {
-		return
-	}
-	spec := c.Steps[0].Spec()
-	name := "Client.DeleteRange"
-	send := func() reply {
-		_, err := a.client().DeleteRange(ctx, spec)
-		return a.goReply(client.Result{}, err)
-	}
-	if store, isStore := f.(storeFront); isStore {
-		name = "Store.DeleteRange"
-		send = func() reply {
-			_, got := callStore(ctx, store, storepb.StoreClient.DeleteRange, &storepb.DeleteRangeRequest{Prefix: spec.Prefix, Start: spec.From, End: spec.To})
-			return got
-		}
-	}
-	x := d.invoke(c, 1)
-	written := a.enter(name, x.asBatch())
-	got := a.counted(name, send)
-	written.leave(&got)
-	x.complete(&got, nil)
-	if got.outcome == history.OK {
-		d.count("range deletes acknowledged", 1)
-	}
-}
-
-// asBatch returns the writes of the attempt in the form that the ledger takes.
-func (x *rangeAttempt) asBatch() *client.Op {
-	op := &client.Op{Kind: client.KindBatch}
-	for _, w := range x.Writes() {
-		op.Items = append(op.Items, client.Item{Kind: registerKinds[w.Kind], Key: []byte(w.Key), Value: []byte(w.Value)})
-	}
-	return op
-}
-
 // txn executes a transaction with Client.Txn, whose function is called again only if the previous
 // attempt had no effect (CLNT-8).
 func (d *rangeDriver) txn(ctx context.Context, a *actor, c *ranges.Call) {
@@ -220,8 +179,12 @@ func (d *rangeDriver) txn(ctx context.Context, a *actor, c *ranges.Call) {
 				return err
 			}
 		}
-		if op := x.asBatch(); len(op.Items) > 0 {
-			written = a.enter("Client.Txn", op)
+		op := client.Op{Kind: client.KindBatch}
+		for _, w := range x.Writes() {
+			op.Items = append(op.Items, client.Item{Kind: registerKinds[w.Kind], Key: []byte(w.Key), Value: []byte(w.Value)})
+		}
+		if len(op.Items) > 0 {
+			written = a.enter("Client.Txn", &op)
 		}
 		return nil
 	})

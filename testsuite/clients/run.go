@@ -118,6 +118,7 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 	if cfg.DialRedis != nil && cfg.DialGRPC != nil {
 		r.drivers = append(r.drivers, dialogDriver{r})
 	}
+	r.drivers = append(r.drivers, newRangeDeletes(r))
 	if d := newChurn(r); d != nil {
 		r.drivers = append(r.drivers, d)
 	}

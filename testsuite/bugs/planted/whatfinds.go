@@ -26,7 +26,7 @@ var oracles = slices.Concat(outside, []string{
 // ShellOracles are the oracles that only in-process and live runs have. They are spelled out here,
 // because the simulation's hunter must not link their packages.
 var ShellOracles = []string{
-	"connections", "cut-off", "dialog", "etcd", "hot-keys", "leaks", "ledger", "outcomes", "permissions",
+	"connections", "cut-off", "dialog", "etcd", "hot-keys", "leaks", "ledger", "outcomes", "permissions", "range-deletes",
 	"redis", "restart", "scans", "settings", "shutdown", "store", "timer", "waiting",
 }
 

@@ -283,7 +283,6 @@ func (c *conversation) useManyKeys(ctx context.Context) {
 		keys = 130
 	}
 	c.primary.Keys.ManyKeys(ctx, keys)
-	c.primary.Keys.ManyWrites(ctx, keys)
 }
 
 // restoreOrUpdate restores a backup into a second cluster, or brings that one up to date.

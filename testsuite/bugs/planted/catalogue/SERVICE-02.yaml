@@ -4,7 +4,7 @@ title: a range delete that fails after some steps is reported as not applied
 origin: own
 source: no system in particular
 testbed: in-process
-oracles: [outcomes]
+oracles: [outcomes, range-deletes]
 plan: PORT-03
 edits:
   - package: kv/service

@@ -18,7 +18,7 @@ import (
 func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans, clients.OracleStore,
-		clients.OracleHotKeys, dialog.Oracle, etcdapi.Oracle,
+		clients.OracleHotKeys, clients.OracleRangeDeletes, dialog.Oracle, etcdapi.Oracle,
 		permissions.Oracle, inprocess.OracleSettings, inprocess.OracleShutdown,
 		inprocess.OracleLeaks, connections.OracleRestart, inprocess.OracleTimer,
 		connections.OracleConnections, connections.OracleCutOff, dialog.OracleWaiting,

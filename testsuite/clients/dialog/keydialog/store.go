@@ -345,10 +345,6 @@ func (d *Dialog) deleteRange(ctx context.Context) {
 	if d.Alone && d.OneIn(10) {
 		in = &storepb.DeleteRangeRequest{AllKeys: !d.OneIn(4), InSteps: in.InSteps}
 	}
-	d.sendRangeDelete(ctx, in)
-}
-
-func (d *Dialog) sendRangeDelete(ctx context.Context, in *storepb.DeleteRangeRequest) {
 	// In steps, the Go client needs the permission to write only the keys that it finds.
 	isChecked := !in.InSteps || d.Condition.Grants == nil
 	if d.OneIn(3) && d.suitsGo(in) && !in.AllKeys && len(in.Prefix) > 0 && isChecked {
@@ -358,22 +354,4 @@ func (d *Dialog) sendRangeDelete(ctx context.Context, in *storepb.DeleteRangeReq
 		return
 	}
 	callStore(ctx, d, "Store.DeleteRange", storepb.StoreClient.DeleteRange, in, (*prediction).deleteRange)
-}
-
-// ManyWrites puts n keys in transactions that are as large as possible, and deletes their range.
-func (d *Dialog) ManyWrites(ctx context.Context, n int) {
-	prefix := d.Prefix + "d-many/"
-	for first := 0; first < n; first += maxAtomic {
-		in := &storepb.TxnRequest{}
-		for i := first; i < min(n, first+maxAtomic); i++ {
-			in.Operations = append(in.Operations, wrap(&storepb.Operation{}, &storepb.PutRequest{Key: fmt.Append(nil, prefix, i), Value: []byte("v")}))
-		}
-		d.transact(ctx, "Store.Txn", in, func(ctx context.Context, store storepb.StoreClient) (*storepb.TxnResponse, result) {
-			return invoke(ctx, store, storepb.StoreClient.Txn, in)
-		})
-	}
-	if len(d.Keys.Range(dialog.Prefix(0, prefix))) == n {
-		d.Count("large transactions predicted in dialogs", 1)
-	}
-	d.sendRangeDelete(ctx, &storepb.DeleteRangeRequest{Prefix: []byte(prefix), InSteps: d.OneIn(2)})
 }

@@ -171,7 +171,7 @@ func interruptRangeDeletes(ctx context.Context, n *inprocess.Node, from *inproce
 		}
 		switch left := len(listed.Pairs); {
 		case failure == nil && left > 0, left < keys && keydialog.NotApplied(trailer):
-			n.Violate(clients.OracleOutcomes, "range-delete", "has %d of %d keys left after a range delete that returned: %v", left, keys, failure)
+			n.Violate(clients.OracleRangeDeletes, "steps", "has %d of %d keys left after a range delete that returned: %v", left, keys, failure)
 		case left > 0 && left < keys:
 			n.Cluster.Run.Count("range deletes that failed halfway", 1)
 		}
