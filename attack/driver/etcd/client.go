@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/internal/rpc"
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
@@ -76,16 +79,27 @@ func putRequest(key, value string) *etcdpb.PutRequest {
 }
 
 func hasValue(key, value string) *etcdpb.Compare {
-	return &etcdpb.Compare{Target: etcdpb.Compare_VALUE, Key: []byte(key), Value: []byte(value)}
+	c := &etcdpb.Compare{Target: etcdpb.Compare_VALUE, Key: []byte(key), Value: []byte(value)}
+	if value == "" {
+		sendZero(c, "value", protowire.BytesType)
+	}
+	return c
 }
 
 func hasRevision(key string, modified int64) *etcdpb.Compare {
 	c := &etcdpb.Compare{Target: etcdpb.Compare_MOD, Key: []byte(key), ModRevision: modified}
-	if modified == 0 { // In etcd's definition the field is part of a oneof, so clients send its 0.
-		const modRevisionTag = 6 << 3
-		c.ProtoReflect().SetUnknown([]byte{modRevisionTag, 0})
+	if modified == 0 {
+		sendZero(c, "mod_revision", protowire.VarintType)
 	}
 	return c
+}
+
+// sendZero makes the encoder send a field's zero value, which it would omit. In etcd's definition
+// the field is part of a oneof, so its clients send it.
+func sendZero(c *etcdpb.Compare, field protoreflect.Name, wire protowire.Type) {
+	m := c.ProtoReflect()
+	tag := protowire.AppendTag(nil, m.Descriptor().Fields().ByName(field).Number(), wire)
+	m.SetUnknown(append(tag, 0))
 }
 
 // single returns the key of a response. A missing key has the revisions 0.
