@@ -204,7 +204,7 @@ func (p *Plan) drawInterruptions(s *rand.Rand, from, until time.Duration) {
 // such plans. The driver may still choose it as a target, and must then find another.
 func (p *Plan) drawStuckMoves(s *rand.Rand) {
 	at := slices.IndexFunc(p.Faults, func(f Fault) bool { return f.Kind.empties })
-	if at < 0 || p.lost() > 0 || p.Nodes < 3 || s.IntN(3) != 0 {
+	if at < 0 || p.Lost() > 0 || p.Nodes < 3 || s.IntN(3) != 0 {
 		return
 	}
 	change, h := p.Faults[at], p.Sharding

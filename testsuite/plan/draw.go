@@ -69,7 +69,10 @@ var (
 
 // Draw returns a seed's plan for an unsharded cluster. It uses swarm testing: each seed enables a
 // different mixture of faults, because a fault that is always on hides what another would find.
-func Draw(seed uint64) *Plan {
+func Draw(seed uint64) *Plan { return DrawWithout(seed, "") }
+
+// DrawWithout is Draw without the faults that one random stream draws, such as "plan/members".
+func DrawWithout(seed uint64, stream string) *Plan {
 	p := &Plan{Version: Version, Seed: seed}
 	s := netsim.NewStream(seed, "plan/size")
 	p.Nodes = Pick(s, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7)
@@ -89,7 +92,7 @@ func Draw(seed uint64) *Plan {
 		f := Fault{At: Between(s, 0, p.HealAt), For: p.HealAt, Kind: HangDisk, Param: s.Int64N(2), Leader: true, Targets: []int{1 + s.IntN(p.Nodes)}}
 		p.Faults = append(p.Faults, f)
 	}
-	p.drawParts(unshardedParts)
+	p.drawParts(slices.DeleteFunc(slices.Clone(unshardedParts), func(x part) bool { return x.stream == stream }))
 	p.drawWorkloads(AfterFaults)
 	p.SortFaults()
 	return p

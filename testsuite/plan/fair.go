@@ -78,7 +78,7 @@ func (p *Plan) fairFault(f *Fault) error {
 
 // fairSharding checks which nodes the placement driver may remove, by itself or on request.
 func (p *Plan) fairSharding() error {
-	h, lost := p.Sharding, p.lost()
+	h, lost := p.Sharding, p.Lost()
 	switch leaving := p.emptied(); {
 	case leaving > 0 && p.Nodes-leaving < p.staying():
 		return fmt.Errorf("plan: %d of %d nodes leave, %d must stay", leaving, p.Nodes, p.staying())

@@ -83,7 +83,7 @@ func (p *Plan) complete(s *rand.Rand, f *Fault) bool {
 	if f.Kind.Loses {
 		with := *p
 		with.Faults = append(with.Faults[:len(p.Faults):len(p.Faults)], *f)
-		if with.lost() > p.spare() {
+		if with.Lost() > p.spare() {
 			return false
 		}
 	}

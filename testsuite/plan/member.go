@@ -100,7 +100,7 @@ func needsSpare(p *Plan, _ *Fault) error {
 
 // needsMajority is for changes that remove a voter.
 func needsMajority(p *Plan, _ *Fault) error {
-	if least := 2*p.lost() + 2; p.Nodes < least {
+	if least := 2*p.Lost() + 2; p.Nodes < least {
 		return fmt.Errorf("needs %d nodes", least)
 	}
 	return nil

@@ -86,7 +86,7 @@ func (p *Plan) emptied() int { return p.count(func(k FaultKind) bool { return k.
 // staying returns the number of nodes that must keep replicas, even if an initial member has not
 // reported yet.
 func (p *Plan) staying() int {
-	if p.lost() > 0 {
+	if p.Lost() > 0 {
 		return 4
 	}
 	return 1

@@ -4,36 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
-
-// Goal: each part has its own random stream, so that drawing one does not change the others
-// (PLAN-1). Method: the same seed with and without changes of members.
-func TestMemberChangesLeaveTheRestOfThePlan(t *testing.T) {
-	all, changed := unshardedParts, 0
-	defer func() { unshardedParts = all }()
-	for seed := range uint64(50) {
-		unshardedParts = slices.DeleteFunc(slices.Clone(all), func(p part) bool { return p.stream == "plan/members" })
-		without := Draw(seed)
-		unshardedParts = all
-		with := Draw(seed)
-		var others []Fault
-		for _, f := range with.Faults {
-			if !f.Kind.Changes() {
-				others = append(others, f)
-			}
-		}
-		changed += len(with.Faults) - len(others)
-		with.Faults, with.Spares = others, 0
-		require.Equal(t, without, with)
-	}
-	require.Positive(t, changed)
-}
 
 // Goal: older formats are read, later ones refused. Method: a file of each.
 func TestVersionsOfPlans(t *testing.T) {
@@ -92,4 +68,15 @@ func FuzzIndent(f *testing.F) {
 		require.NoError(t, json.Compact(&again, indent(compact.Bytes())))
 		require.Equal(t, compact.String(), again.String())
 	})
+}
+
+// Goal: a fault that may destroy a node's data never hits a second node. Method: the repeat of one
+// that was aimed at the leader, and hit node 3.
+func TestARepeatThatLosesDataKeepsItsTarget(t *testing.T) {
+	p := &Plan{Nodes: 3, Settings: ServerSettings()}
+	for earlier := range 6 {
+		f := p.Repeat(&Fault{Kind: Misdirect, Leader: true, Targets: []int{1}, Param: 32}, 3, earlier, 0)[0]
+		require.False(t, f.Leader)
+		require.Equal(t, []int{3}, f.Targets)
+	}
 }

@@ -71,7 +71,7 @@ func (p *Plan) Interruption() *Fault {
 // writes. If the plan loses a node, the placement driver must not give up on another (spareDriver).
 func (p *Plan) repeatLength() time.Duration {
 	length := 300*time.Millisecond + 4*p.Settings.ElectionTimeout
-	if p.Sharded() && p.lost() > 0 {
+	if p.Sharded() && p.Lost() > 0 {
 		return min(length, p.Sharding.DeadAfter/2)
 	}
 	return length

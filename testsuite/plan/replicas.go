@@ -16,7 +16,7 @@ var SetReplicas = FaultKind{&kind{
 	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = Pick[int64](s, 1, 2, 3, 3, 4, 5, 5) },
 	fits: func(p *Plan, f *Fault) bool {
 		// A plan that loses a node needs a majority without it.
-		return f.Param >= 3 || p.lost() == 0
+		return f.Param >= 3 || p.Lost() == 0
 	},
 	check: func(f *Fault) error {
 		if f.Param < 1 || f.Param > placement.MaxReplicas || f.For <= 0 {
@@ -89,7 +89,7 @@ func (p *Plan) drawGrowthDuringRepair(s *rand.Rand) {
 	h := p.Sharding
 	at := Between(s, p.HealAt/8, p.HealAt/2)
 	dead := at + h.DeadAfter
-	if p.Nodes < 4 || p.lost() > 0 || dead > p.HealAt*3/4 || s.IntN(2) == 0 {
+	if p.Nodes < 4 || p.Lost() > 0 || dead > p.HealAt*3/4 || s.IntN(2) == 0 {
 		return
 	}
 	p.Faults = append(p.Faults,

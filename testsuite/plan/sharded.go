@@ -59,7 +59,7 @@ func (p *Plan) tagKeys() {
 func (p *Plan) spareDriver() {
 	h := p.Sharding
 	h.ExpectFor = 8 * h.ReportEvery
-	if p.lost() > 0 {
+	if p.Lost() > 0 {
 		h.DeadAfter, h.ExpectFor = max(h.DeadAfter, p.HealAt), max(h.ExpectFor, 4*p.HealAt)
 	}
 }

@@ -63,7 +63,7 @@ func (p *Plan) Validate() error {
 	if err := p.checkRestored(); err != nil {
 		return err
 	}
-	if lost := p.lost(); lost > 0 && lost > p.spare() {
+	if lost := p.Lost(); lost > 0 && lost > p.spare() {
 		return fmt.Errorf("plan: %d of %d nodes do not come back or lose their disk: a majority, also of any partition, must not", lost, p.Nodes)
 	}
 	return nil
@@ -100,9 +100,9 @@ func (p *Plan) checkRestored() error {
 	}
 }
 
-// lost returns the maximum number of nodes that stay down or lose their data. A fault that targets
+// Lost returns the maximum number of nodes that stay down or lose their data. A fault that targets
 // the leader may hit any node.
-func (p *Plan) lost() int {
+func (p *Plan) Lost() int {
 	lost := make(map[int]bool)
 	leaders := 0
 	for _, n := range p.StayDead {

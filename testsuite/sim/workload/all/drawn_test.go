@@ -106,3 +106,68 @@ func TestDriftStaysWithinTheBoundOfLeases(t *testing.T) {
 	require.Positive(t, leases)
 	require.Positive(t, atBound)
 }
+
+// Goal: each part has its own random stream, so that drawing one does not change the others
+// (PLAN-1). Method: the same seed with and without changes of members.
+func TestMemberChangesLeaveTheRestOfThePlan(t *testing.T) {
+	changed := 0
+	for seed := range uint64(50) {
+		without := plan.DrawWithout(seed, "plan/members")
+		with := plan.Draw(seed)
+		var others []plan.Fault
+		for _, f := range with.Faults {
+			if !f.Kind.Changes() {
+				others = append(others, f)
+			}
+		}
+		changed += len(with.Faults) - len(others)
+		with.Faults, with.Spares = others, 0
+		require.Equal(t, without, with)
+	}
+	require.Positive(t, changed)
+}
+
+// Goal: a correct cluster survives what overtime adds to a plan (PLAN-2, PLAN-4). Method: each
+// fault of some drawn plans is replaced by its repeats, and the interruption is added.
+func TestRepeatsKeepAPlanFair(t *testing.T) {
+	for seed := range uint64(120) {
+		p := plan.Swarm(seed/2, seed%2 == 1)
+		require.Positive(t, p.Overtime)
+		q := p.Clone()
+		q.Faults = nil
+		for i := range p.Faults {
+			f := &p.Faults[i]
+			if f.Kind.Changes() {
+				q.Faults = append(q.Faults, *f)
+				continue
+			}
+			repeats := p.Repeat(f, 0, i%4, f.At)
+			require.Equal(t, f.Kind, repeats[0].Kind)
+			if p.Sharded() && p.Lost() > 0 {
+				require.Less(t, repeats[0].For, p.Sharding.DeadAfter)
+			}
+			q.Faults = append(q.Faults, repeats...)
+		}
+		if f := p.Interruption(); f != nil {
+			q.Faults = append(q.Faults, *f)
+		}
+		q.SortFaults()
+		require.NoError(t, q.Validate(), "seed %d", seed)
+		require.NoError(t, q.Fair(), "seed %d", seed)
+	}
+}
+
+// Goal: a mutation plans no fault for a time at which it would never begin. Method: mutations with
+// pieces of other plans, which may be longer.
+func TestMutatedFaultsBeginBeforeHealing(t *testing.T) {
+	parent, other := plan.Swarm(1, false), plan.Swarm(2, false)
+	if parent.HealAt > other.HealAt {
+		parent, other = other, parent
+	}
+	for seed := range uint64(60) {
+		p := plan.Mutate(seed, parent, other)
+		for _, f := range p.Faults {
+			require.Less(t, f.At, p.HealAt, "seed %d", seed)
+		}
+	}
+}
