@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
@@ -227,18 +230,18 @@ func (c *conversation) reachQuota(ctx context.Context) {
 	k.Round(ctx)
 	k.Ballast = nil
 	c.session.Condition = calm
-	c.makeRoom(ctx, k)
+	if c.script.IntN(3) > 0 { // Otherwise the keyspace's streams outlast the quota.
+		c.makeRoom(ctx, k)
+	}
 	c.commands.SetQuota(ctx, name, 0)
-	// The model does not know how far the keyspace has compacted itself.
-	k.Execute(ctx, etcdPut("a", 1))
-	k.Execute(ctx, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
 	c.primary.chat(ctx)
 }
 
 // makeRoom deletes all keys of a keyspace at its quota. Their history still fills it, so it has to
-// compact itself before it accepts a put.
+// compact itself before it accepts a put. The model does not predict that, so the streams end first.
 func (c *conversation) makeRoom(ctx context.Context, k *clidialog.Keyspace) {
 	k.Close(ctx)
+	whileFull := &etcdpb.RangeRequest{Key: []byte("a"), Revision: k.Model.Revision()}
 	k.Execute(ctx, &etcdpb.Command{Op: &etcdpb.RequestOp{RequestDeleteRange: &etcdpb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}}})
 	if c.session.Ended() {
 		return
@@ -250,6 +253,11 @@ func (c *conversation) makeRoom(ctx context.Context, k *clidialog.Keyspace) {
 		c.session.Violate("quota", "all keys of a keyspace at its quota were deleted, but a put fails: %v", err)
 	}
 	k.Model.Apply(put)
+	if err := k.Ports[0].Call(bounded, etcdtest.Range, whileFull, &etcdpb.Empty{}); status.Code(err) != codes.OutOfRange {
+		c.session.Violate("quota", "a keyspace accepts a put, but a read of the history that fills it returns: %v", err)
+	}
+	// This compaction is later than the keyspace's own, so the model knows the history again.
+	k.Execute(ctx, &etcdpb.Command{Compact: &etcdpb.CompactionRequest{Revision: k.Model.Revision()}})
 	c.Count("quotas reached and left", 1)
 }
 
