@@ -208,6 +208,7 @@ func (r *inProcessRuns) requireAllCallsExercised(t *testing.T) {
 	for _, test := range []string{"TestChaosInProcess", "TestChaosDialogs"} {
 		calls, finished := exercised.Load(test)
 		if !finished {
+			t.Logf("Whether all calls were exercised is checked only if %s finishes these seeds too.", test)
 			return
 		}
 		mergeCalls(succeeded, calls.(map[string]bool))
