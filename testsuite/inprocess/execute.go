@@ -33,8 +33,6 @@ type Options struct {
 	Variant *Variant
 	// Activities are those that may be part of the run, in the order of their hooks.
 	Activities []NamedActivity
-	// Echo receives each line of Result.Log at once, for runs that hang or crash. It may be nil.
-	Echo func(line string)
 }
 
 // Result is a finished run.
@@ -192,7 +190,6 @@ func (e *execution) open(abort context.CancelFunc, warmUp time.Duration) {
 	e.abort = abort
 	e.Net = memnet.New(e.Variant.Network)
 	e.journal.began = e.began
-	e.journal.echo = e.options.Echo
 }
 
 // prepare creates the machines and the activities.

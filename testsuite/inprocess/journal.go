@@ -15,8 +15,6 @@ const maxJournalLines = 10_000
 // journal is the common log of all nodes and faults, with virtual times.
 type journal struct {
 	began time.Time
-	// echo receives each line at once. It may be nil.
-	echo func(line string)
 
 	mu    sync.Mutex
 	lines []string
@@ -30,9 +28,6 @@ func (j *journal) add(text string) {
 		j.lines = append(j.lines[:0], j.lines[maxJournalLines:]...)
 	}
 	j.lines = append(j.lines, line)
-	if j.echo != nil {
-		j.echo(line)
-	}
 }
 
 func (j *journal) String() string {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
@@ -27,7 +29,7 @@ type Cluster struct {
 	// Running has the nodes that are up.
 	Running map[env.NodeID]*server.Server
 
-	t         testport.T
+	t         testing.TB
 	dir       string
 	configure func(*server.Config)
 	started   map[env.NodeID]bool
@@ -36,17 +38,12 @@ type Cluster struct {
 // New returns a cluster whose nodes are down. If configure is not nil, it changes the configuration
 // of a node before each start. By default the cluster is unsharded, all nodes are initial members,
 // and New is set for the first start of each.
-func New(t testport.T, nodes int, configure func(*server.Config)) *Cluster {
+func New(t testing.TB, nodes int, configure func(*server.Config)) *Cluster {
 	t.Helper()
-	if test, ok := t.(testos.T); ok { // An example cannot be skipped.
-		testos.RequireServers(test)
-	}
-	dir, err := os.MkdirTemp("", "holdfast-servertest-")
-	check(t, err)
-	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
+	testos.RequireServers(t)
 	c := &Cluster{
 		Members: map[env.NodeID]string{}, Running: map[env.NodeID]*server.Server{},
-		t: t, dir: dir, configure: configure, started: map[env.NodeID]bool{},
+		t: t, dir: t.TempDir(), configure: configure, started: map[env.NodeID]bool{},
 	}
 	for id := range env.NodeID(nodes) {
 		c.Members[id+1] = testport.Address(t)
@@ -55,7 +52,7 @@ func New(t testport.T, nodes int, configure func(*server.Config)) *Cluster {
 }
 
 // Start is New, and also starts all nodes. It does not wait for a leader.
-func Start(t testport.T, nodes int, configure func(*server.Config)) *Cluster {
+func Start(t testing.TB, nodes int, configure func(*server.Config)) *Cluster {
 	t.Helper()
 	c := New(t, nodes, configure)
 	for id := range env.NodeID(nodes) {
@@ -80,7 +77,7 @@ func (c *Cluster) Start(id env.NodeID, changes ...func(*server.Config)) {
 		}
 	}
 	s, err := server.Start(cfg)
-	check(c.t, err)
+	require.NoError(c.t, err)
 	c.t.Cleanup(s.Kill)
 	c.Running[id], c.started[id] = s, true
 }
@@ -88,7 +85,7 @@ func (c *Cluster) Start(id env.NodeID, changes ...func(*server.Config)) {
 // Stop ends a node gracefully.
 func (c *Cluster) Stop(id env.NodeID) {
 	c.t.Helper()
-	check(c.t, c.Running[id].Stop(context.Background()))
+	require.NoError(c.t, c.Running[id].Stop(context.Background()))
 	delete(c.Running, id)
 }
 
@@ -111,17 +108,10 @@ func (c *Cluster) Endpoints(ids ...env.NodeID) []string {
 }
 
 // Dial returns a client that is closed when the test ends.
-func Dial(t testport.T, endpoints ...string) *client.Client {
+func Dial(t testing.TB, endpoints ...string) *client.Client {
 	t.Helper()
 	c, err := client.Dial(context.Background(), client.Config{Endpoints: endpoints, RequestTimeout: Timeout})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
-}
-
-func check(t testport.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
