@@ -207,8 +207,8 @@ func (v *statusView) checkUsage(s *site, want *kvpb.KeyCount) {
 		var keys, bytes int
 		for _, r := range k.Model.Records(k.Model.Revision()) {
 			if r.Kv != nil {
-				keys = keys + 1
-				bytes = bytes + len(r.Kv.Key) + len(r.Kv.Value)
+				keys++
+				bytes += len(r.Kv.Key) + len(r.Kv.Value)
 			}
 		}
 		if got != nil || keys > 0 { // A keyspace that was dropped has no record.

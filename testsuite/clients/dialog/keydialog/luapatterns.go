@@ -51,12 +51,12 @@ func (g luaGenerator) luaPattern() (string, *regexp.Regexp) {
 		if i == captured {
 			item = [2]string{"(" + item[0] + ")", "(" + item[1] + ")"}
 		}
-		pattern = pattern + item[0]
-		same = same + item[1]
+		pattern += item[0]
+		same += item[1]
 	}
 	if g.OneIn(5) {
-		pattern = pattern + "$"
-		same = same + "$"
+		pattern += "$"
+		same += "$"
 	}
 	return pattern, regexp.MustCompile(same)
 }

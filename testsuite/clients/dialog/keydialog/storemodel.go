@@ -280,7 +280,7 @@ func (p *prediction) list(in *storepb.ListRequest, got *storepb.ListResponse) *s
 			entry.Value = []byte(e.Value)
 		}
 		out.Entries = append(out.Entries, entry)
-		out.Count = out.Count + 1
+		out.Count++
 	}
 	return out
 }
