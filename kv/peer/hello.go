@@ -124,11 +124,14 @@ func (n *localNode) bootstrapDiffers(h *kvpb.Hello) bool {
 	return theirs.Partitions != ours.Partitions || theirs.Replicas != ours.Replicas
 }
 
+// hasMoved reports whether this node had another address in its previous run.
+func (n *localNode) hasMoved() bool { return n.run != nil && n.run.moved }
+
 // prefersHints reports whether only the addresses given by the operator may be tried for now. That
 // is the case just after this node has moved, because its data may be a copy, in which case the
 // addresses in it lead to the original cluster.
 func (n *localNode) prefersHints() bool {
-	return n.run != nil && n.run.moved && time.Since(n.created) < n.cfg.movedPause
+	return n.hasMoved() && time.Since(n.created) < n.cfg.movedPause
 }
 
 // reportTicker returns the ticks at which a stream reports how far this node's log is durable. Only

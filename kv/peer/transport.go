@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -109,12 +110,23 @@ func (t *Transport) IsMember(id env.NodeID) bool {
 	return id == t.cfg.Self || t.directory.member(id) != nil
 }
 
-// AdvertisedAddress returns the address in a node's most recent Hello, or "" if there was none.
-func (t *Transport) AdvertisedAddress(id env.NodeID) string {
-	if r := t.directory.lookup(id); r != nil {
+// AddressOf returns the address at which calls should be sent to a node, or "" if the transport
+// knows none that is newer than the membership. That is the address in the node's most recent
+// Hello, also from an earlier run.
+//
+// No Hello precedes a call. So after this node has moved, only the operator's address is safe
+// until the node connects: in a copy, those in the data lead to the original cluster.
+func (t *Transport) AddressOf(id env.NodeID) string {
+	r := t.directory.lookup(id)
+	switch {
+	case r == nil:
+		return ""
+	case t.local.hasMoved():
+		return cmp.Or(r.advertised.get(), r.hint, r.discovered.get())
+	case r.readdressed:
 		return r.advertised.get()
 	}
-	return ""
+	return cmp.Or(r.advertised.get(), r.discovered.get())
 }
 
 // Stats returns the statistics of one channel to a peer, or the zero value for an unknown node.

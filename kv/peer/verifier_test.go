@@ -267,6 +267,17 @@ func TestMovedPeerWithoutAHintMustWait(t *testing.T) {
 	require.False(t, a.connectedTo(2))
 }
 
+// Calls go to a peer's address in an earlier run, unless the membership has a newer one.
+func TestAddressOfAPeerThatHasNotConnected(t *testing.T) {
+	addr := addresses(t, 4)
+	a := startProcess(t, storage.Files(vfs.NewMem()), 11, quick(1, map[env.NodeID]string{2: addr[2]}), addr[1])
+	require.Empty(t, a.peers.AddressOf(2))
+	a.peers.SetPeerRuns([]datadir.PeerRun{{Node: 2, Address: addr[3]}})
+	require.Equal(t, addr[3], a.peers.AddressOf(2))
+	a.peers.SetPeers(map[env.NodeID]string{2: addr[4]})
+	require.Empty(t, a.peers.AddressOf(2))
+}
+
 // Nodes that all have new addresses find each other through seeds.
 func TestSeedsAreFound(t *testing.T) {
 	addr := addresses(t, 4)

@@ -1,17 +1,21 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
@@ -27,16 +31,29 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 	}
 	require.NoError(t, os.RemoveAll(copied.dir))
 	require.NoError(t, os.CopyFS(copied.dir, os.DirFS(original.dir)))
-	for _, c := range []*cluster{original, copied} {
-		for id := range c.members {
-			c.start(id, false)
-		}
+	for id := range original.members {
+		original.start(id, false)
 	}
 	original.put(1, "k", "original")
-	copied.put(1, "k", "copy")
-	for id := range original.members {
-		require.Equal(t, "original", string(original.get(id, "k").Value))
-		require.Equal(t, "copy", string(copied.get(id, "k").Value))
+	for range 2 { // In its second run, a node of the copy no longer has a new address.
+		copied.start(1, false)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		_, err := copied.clients[1].Get(ctx, &kvpb.GetRequest{Key: []byte("k")})
+		cancel()
+		require.Error(t, err, "a node without a majority has forwarded the call to the original")
+		copied.start(2, false)
+		copied.start(3, false)
+		copied.put(1, "k", "copy")
+		for id := range original.members {
+			require.Equal(t, "original", string(original.get(id, "k").Value))
+			require.Equal(t, "copy", string(copied.get(id, "k").Value))
+		}
+		eventually(t, func() bool {
+			return !slices.ContainsFunc(copied.servers[1].peers.PeerRuns(), func(r datadir.PeerRun) bool { return r.Address != copied.members[r.Node] })
+		})
+		for id := range copied.members {
+			copied.stop(id)
+		}
 	}
 }
 

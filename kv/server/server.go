@@ -325,7 +325,7 @@ func (s *Server) serve() {
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)
-	s.node.LocateBy(s.peers.AdvertisedAddress)
+	s.node.LocateBy(s.peers.AddressOf)
 	s.running.Go(s.book.run)
 	s.watchSpace()
 	s.startScrubbing()
