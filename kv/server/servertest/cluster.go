@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
-	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/internal/testos"
 	"github.com/holdfastdb/holdfast/internal/testport"
@@ -22,6 +20,12 @@ import (
 // Timeout is a request timeout that even a very busy machine does not reach.
 const Timeout = 10 * time.Minute
 
+// T is the part of testing.TB that a cluster needs.
+type T interface {
+	testport.T
+	testos.T
+}
+
 // Cluster is a number of nodes with IDs from 1. It is not safe for concurrent use.
 type Cluster struct {
 	// Members has the addresses of all nodes. A node that is down refuses connections.
@@ -29,7 +33,7 @@ type Cluster struct {
 	// Running has the nodes that are up.
 	Running map[env.NodeID]*server.Server
 
-	t         testing.TB
+	t         testport.T
 	dir       string
 	configure func(*server.Config)
 	started   map[env.NodeID]bool
@@ -38,12 +42,15 @@ type Cluster struct {
 // New returns a cluster whose nodes are down. If configure is not nil, it changes the configuration
 // of a node before each start. By default the cluster is unsharded, all nodes are initial members,
 // and New is set for the first start of each.
-func New(t testing.TB, nodes int, configure func(*server.Config)) *Cluster {
+func New(t T, nodes int, configure func(*server.Config)) *Cluster {
 	t.Helper()
 	testos.RequireServers(t)
+	dir, err := os.MkdirTemp("", "holdfast-servertest-")
+	check(t, err)
+	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
 	c := &Cluster{
 		Members: map[env.NodeID]string{}, Running: map[env.NodeID]*server.Server{},
-		t: t, dir: t.TempDir(), configure: configure, started: map[env.NodeID]bool{},
+		t: t, dir: dir, configure: configure, started: map[env.NodeID]bool{},
 	}
 	for id := range env.NodeID(nodes) {
 		c.Members[id+1] = testport.Address(t)
@@ -52,7 +59,7 @@ func New(t testing.TB, nodes int, configure func(*server.Config)) *Cluster {
 }
 
 // Start is New, and also starts all nodes. It does not wait for a leader.
-func Start(t testing.TB, nodes int, configure func(*server.Config)) *Cluster {
+func Start(t T, nodes int, configure func(*server.Config)) *Cluster {
 	t.Helper()
 	c := New(t, nodes, configure)
 	for id := range env.NodeID(nodes) {
@@ -77,7 +84,7 @@ func (c *Cluster) Start(id env.NodeID, changes ...func(*server.Config)) {
 		}
 	}
 	s, err := server.Start(cfg)
-	require.NoError(c.t, err)
+	check(c.t, err)
 	c.t.Cleanup(s.Kill)
 	c.Running[id], c.started[id] = s, true
 }
@@ -85,7 +92,7 @@ func (c *Cluster) Start(id env.NodeID, changes ...func(*server.Config)) {
 // Stop ends a node gracefully.
 func (c *Cluster) Stop(id env.NodeID) {
 	c.t.Helper()
-	require.NoError(c.t, c.Running[id].Stop(context.Background()))
+	check(c.t, c.Running[id].Stop(context.Background()))
 	delete(c.Running, id)
 }
 
@@ -108,10 +115,17 @@ func (c *Cluster) Endpoints(ids ...env.NodeID) []string {
 }
 
 // Dial returns a client that is closed when the test ends.
-func Dial(t testing.TB, endpoints ...string) *client.Client {
+func Dial(t testport.T, endpoints ...string) *client.Client {
 	t.Helper()
 	c, err := client.Dial(context.Background(), client.Config{Endpoints: endpoints, RequestTimeout: Timeout})
-	require.NoError(t, err)
+	check(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
+}
+
+func check(t testport.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
