@@ -238,7 +238,7 @@ func (c *conversation) reachQuota(ctx context.Context) {
 }
 
 // makeRoom deletes all keys of a keyspace at its quota. Their history still fills it, so it has to
-// compact itself before it accepts a put. The model does not predict that, so the streams end first.
+// compact itself before it accepts a put. The streams end first, since no model predicts that.
 func (c *conversation) makeRoom(ctx context.Context, k *clidialog.Keyspace) {
 	k.Close(ctx)
 	whileFull := &etcdpb.RangeRequest{Key: []byte("a"), Revision: k.Model.Revision()}
