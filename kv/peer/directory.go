@@ -135,7 +135,8 @@ func (d *directory) setMembers(addresses map[env.NodeID]string) {
 // newRemote creates a remote. It takes over the counters of the remote that it replaces, if any.
 // The caller holds mu.
 func (d *directory) newRemote(id env.NodeID, address string, previous *remote) *remote {
-	r := &remote{id: id, address: address, readdressed: previous != nil, hint: d.cfg.Hints[id]}
+	r := &remote{id: id, address: address, hint: d.cfg.Hints[id]}
+	r.readdressed = previous != nil && previous.dialing
 	r.ctx, r.cancel = context.WithCancel(d.ctx)
 	for c := range r.links {
 		l := &link{channel: env.Channel(c), queue: newSendQueue(d.cfg.Queues[c]), counters: &counters{}}

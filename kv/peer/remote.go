@@ -14,7 +14,8 @@ type remote struct {
 	id env.NodeID
 	// address comes from the cluster's membership or, for a temporary peer, from the peer itself.
 	address string
-	// readdressed is set if address has changed during this run, and so is newer than discovered.
+	// readdressed is set if address has changed since the transport started, and so is newer than
+	// discovered.
 	readdressed bool
 	// hint is an alternative address from the operator, or "".
 	hint string

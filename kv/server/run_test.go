@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -48,8 +47,9 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 			require.Equal(t, "original", string(original.get(id, "k").Value))
 			require.Equal(t, "copy", string(copied.get(id, "k").Value))
 		}
-		eventually(t, func() bool {
-			return !slices.ContainsFunc(copied.servers[1].peers.PeerRuns(), func(r datadir.PeerRun) bool { return r.Address != copied.members[r.Node] })
+		eventually(t, func() bool { // Node 1 must have met both peers of the copy.
+			runs := copied.servers[1].peers.PeerRuns()
+			return len(runs) == 2 && runs[0].Address == copied.members[runs[0].Node] && runs[1].Address == copied.members[runs[1].Node]
 		})
 		for id := range copied.members {
 			copied.stop(id)
