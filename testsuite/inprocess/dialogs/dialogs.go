@@ -7,9 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/etcd/etcdtest"
@@ -20,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog"
 	"github.com/holdfastdb/holdfast/testsuite/clients/dialog/clidialog"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/etcdapi"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -253,7 +251,7 @@ func (c *conversation) makeRoom(ctx context.Context, k *clidialog.Keyspace) {
 		c.session.Violate("quota", "all keys of a keyspace at its quota were deleted, but a put fails: %v", err)
 	}
 	k.Model.Apply(put)
-	if err := k.Ports[0].Call(bounded, etcdtest.Range, whileFull, &etcdpb.Empty{}); status.Code(err) != codes.OutOfRange {
+	if err := k.Ports[0].Call(bounded, etcdtest.Range, whileFull, &etcdpb.Empty{}); !etcdapi.IsCompacted(err) {
 		c.session.Violate("quota", "a keyspace accepts a put, but a read of the history that fills it returns: %v", err)
 	}
 	// This compaction is later than the keyspace's own, so the model knows the history again.
