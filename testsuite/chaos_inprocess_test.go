@@ -35,7 +35,7 @@ var checks = []string{
 	"calls while permissions changed", "changes of health seen", "connections broken at a random byte",
 	"connections that were slow to open", "connections timed out", "leaders seen", "log entries compared",
 	"nodes that were ready after healing", "unsynced sectors and names lost",
-	"etcd requests beyond the default limits",
+	"etcd requests beyond the default limits", "range deletes acknowledged", "transactions with more than 128 writes",
 	"etcd ranges that failed halfway", "etcd calls denied", "etcd watches that survived an outage",
 	"interrupted etcd writes with an unknown outcome", "restored keys of keyspaces compared with the model",
 	"keyspaces checked after a recovery", "shares of keyspaces filled", "range deletes that failed halfway",
