@@ -33,9 +33,9 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 	for id := range original.members {
 		original.start(id, false)
 	}
-	original.put(1, "k", "original")
 	for range 2 { // In its second run, a node of the copy no longer has a new address.
-		copied.start(1, false)
+		copied.start(1, false) // The first time, the nodes of the original may not have met yet.
+		original.put(1, "k", "original")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		_, err := copied.clients[1].Get(ctx, &kvpb.GetRequest{Key: []byte("k")})
 		cancel()
