@@ -3,9 +3,9 @@ package env
 import "errors"
 
 // ErrCorrupt is wrapped by the errors of an Engine whose files are damaged: checksums that do not
-// match, malformed contents or missing files. A failing or full disk, or an unsupported format
-// version, is not damage. A replica on such an engine has lost durable state, and restarting does
-// not help.
+// match, malformed contents, missing files or unreadable blocks. A failed write, a full disk or an
+// unsupported format version is not damage. The engine keeps working, except for the reads that
+// need the damaged part.
 var ErrCorrupt = errors.New("the files are damaged")
 
 // Reader is a read-only view of an Engine or of a Batch's result.

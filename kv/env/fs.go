@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"syscall"
 )
 
 // FS is the file system that holds a node's data. Errors wrap the errors of io/fs, such as
@@ -47,6 +48,17 @@ type File interface {
 	Sync() error
 	// SyncData is Sync without metadata that reading the content does not need.
 	SyncData() error
+}
+
+// IsUnreadable reports whether err says that the disk cannot return what a file holds. Bad sectors
+// cause that, and so do wrong checksums on file systems that have their own, such as btrfs and ZFS.
+// Unlike a wrong checksum, it may also pass, as when a network disk was briefly away.
+func IsUnreadable(err error) bool {
+	var path *fs.PathError
+	if !errors.As(err, &path) || path.Op != "read" {
+		return false
+	}
+	return errors.Is(path.Err, syscall.EIO) || errors.Is(path.Err, syscall.EBADMSG)
 }
 
 // ReadFile returns the content of a file.

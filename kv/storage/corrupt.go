@@ -39,10 +39,10 @@ func readError(err error) error {
 	return workError(err)
 }
 
-// workError marks an error from the engine's background work as damage if it read a damaged or
-// truncated file.
+// workError marks an error from the engine's background work as damage if it read a damaged,
+// truncated or unreadable file.
 func workError(err error) error {
-	if pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || env.IsUnreadable(err) {
 		return &corruptError{err}
 	}
 	return err

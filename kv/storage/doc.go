@@ -13,8 +13,8 @@
 // nothing, and a Scan over it finds nothing.
 //
 // The first error of a write, a flush or of the engine's background work is final: it is reported
-// to OnFailure and returned by every later call. Reads report any damage that they encounter, and
-// never skip it.
+// to OnFailure and returned by every later call. Damage is the exception (STO-9). Reads report
+// any damage that they encounter, and never skip it.
 //
 // The Pebble engine supports concurrent readers, writers (of different keys) and flushes. A Flush
 // with nothing to flush is free.
@@ -51,4 +51,6 @@
 //	       repeated later, which is not a failure (room.go).
 //	STO-8  Deleted data returns its disk space without further writes, wherever it is a considerable
 //	       part of the tables. The work for that is proportional to the deleted bytes (reclaim.go).
+//	STO-9  Damage in a table fails only the reads and the compactions that need the damaged block.
+//	       Those compactions are repeated at a bounded rate, and reported to OnDamage.
 package storage

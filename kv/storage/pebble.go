@@ -42,6 +42,7 @@ type Pebble struct {
 	room      room
 	huge      hugeValues
 	gaps      gapIndex
+	badBlocks badBlocks
 	manifest  atomic.Pointer[manifestPrefix]
 
 	// applied counts the applied batches, and flushed counts those that are known to be durable.
@@ -86,7 +87,7 @@ func (p *Pebble) open(files env.FS) error {
 		return err
 	}
 	p.room.fs = pebbleFS(files)
-	fs := markerFS{manifestFS{tableFS{roomFS{p.room.fs, p}, p.opts.RandomReads}, &p.manifest}}
+	fs := markerFS{manifestFS{tableFS{roomFS{p.room.fs, p}, p.opts.RandomReads, &p.badBlocks}, &p.manifest}}
 	lock, err := pebble.LockDirectory(p.dir, fs)
 	if err != nil {
 		return fmt.Errorf("the data directory is in use by another process, or cannot be locked; "+

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -49,6 +48,9 @@ type PebbleOptions struct {
 	// stop. Calls of the engine may hang from then on, so the process should end soon.
 	// It must not call the engine. Without it some failures panic.
 	OnFailure func(err error)
+	// OnDamage is called from any goroutine whenever background work meets damage. It may be nil,
+	// and must neither block nor call the engine.
+	OnDamage func(err error)
 
 	readOnly bool
 }
@@ -84,6 +86,9 @@ func (o *PebbleOptions) setDefaults() {
 	if o.OnFailure == nil {
 		o.OnFailure = func(error) {}
 	}
+	if o.OnDamage == nil {
+		o.OnDamage = func(error) {}
+	}
 }
 
 // options translates PebbleOptions to Pebble's own options.
@@ -115,18 +120,12 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		LBaseMaxBytes: 512 << 20,
 		Logger:        pebbleLogger{p},
 		EventListener: &pebble.EventListener{
-			BackgroundError: func(err error) {
-				if !errors.Is(err, errNoRoom) {
-					p.fail(fmt.Errorf("background work: %w", err))
-				}
-			},
+			BackgroundError: p.backgroundError,
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { p.stalls.Add(1) },
 			FlushEnd:        p.room.flushEnded,
 			CompactionBegin: p.room.compactionBegan,
 			CompactionEnd:   p.compactionEnded,
-			DataCorruption: func(info pebble.DataCorruptionInfo) {
-				p.fail(fmt.Errorf("file %s is damaged: %w", info.Path, info.Details))
-			},
+			DataCorruption:  p.readDamage,
 		},
 	}
 	if p.opts.NoWriteStalls {
@@ -168,21 +167,21 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 // the failure.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	err := l.p.fail(newFatalError(format, args))
-	if isOpening() || l.p.ready.Load() && !l.p.heard {
+	// A panic below openHere is recovered, unlike one in Pebble's own goroutines.
+	if calledFrom(").openHere") || l.p.ready.Load() && !l.p.heard {
 		panic(err)
 	}
 	l.p.wedge.Do(func() { close(l.p.wedged) })
 	select {}
 }
 
-// isOpening reports whether the caller runs below openHere, where a panic is recovered, and not in
-// one of Pebble's own goroutines.
-func isOpening() bool {
+// calledFrom reports whether the caller runs below a function whose name has this suffix.
+func calledFrom(suffix string) bool {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
 	for {
 		frame, more := frames.Next()
-		if strings.HasSuffix(frame.Function, ").openHere") {
+		if strings.HasSuffix(frame.Function, suffix) {
 			return true
 		}
 		if !more {

@@ -21,8 +21,8 @@ func DefaultReserve(size uint64) uint64 { return min(size/4, AmpleReserve) }
 const (
 	// compactionWrites is the category with which Pebble creates the tables of a compaction.
 	compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
-	// After a canceled compaction, the next one waits for retryFactor times as long as that
-	// attempt took, within these bounds.
+	// After a canceled or failed compaction, the next one waits for retryFactor times as long as
+	// that attempt took, within these bounds.
 	retryFactor        = 10
 	minRetry, maxRetry = time.Second, 10 * time.Second
 	// stoppedPause precedes each table that a stopped engine opens for a flush or a compaction.
@@ -150,7 +150,7 @@ type roomFS struct {
 func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	p := f.engine
 	f.pauseIfStopped(name)
-	if category != compactionWrites || p.opts.Reserve == 0 {
+	if category != compactionWrites {
 		return f.FS.Create(name, category)
 	}
 	if pause := p.room.pause.Swap(0); pause > 0 {
@@ -158,8 +158,8 @@ func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 		sleep.For(p.reclaimer.ctx, time.Duration(pause))
 	}
 	file, err := f.FS.Create(name, category)
-	if err != nil {
-		return nil, err
+	if err != nil || p.opts.Reserve == 0 {
+		return file, err
 	}
 	return &compactionFile{File: file, engine: p}, nil
 }

@@ -3,6 +3,7 @@ package storage_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -139,7 +140,7 @@ type countedCreations struct {
 }
 
 func (f countedCreations) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if f.count.Add(1) > 1000 {
+	if f.count.Add(1) > 50 {
 		time.Sleep(time.Second)
 	}
 	return f.FS.Create(name, category)
@@ -175,5 +176,70 @@ func TestAnIdleSnapshotKeepsNoReplacedTables(t *testing.T) {
 			time.Sleep(70 * time.Millisecond)
 			require.Less(t, disk.Used(), before+before/8)
 		}
+	})
+}
+
+// STO-9. The bad sector may be in any block, including those that only Pebble's statistics read.
+func TestADamagedEngineKeepsWorkingAndDoesNotSpin(t *testing.T) {
+	noticed := 0
+	for seed := range uint64(60) {
+		synctest.Test(t, func(t *testing.T) {
+			disk := memfs.NewDisk(seed)
+			write := func(e *storage.Pebble) {
+				apply(t, e, func(b env.Batch) { b.Set([]byte("a"), nil); b.Set([]byte("z"), nil) })
+				require.NoError(t, e.Flush())
+			}
+			e := openPebble(t, disk.Mount(), dataDir, smallReserve)
+			write(e)
+			require.NoError(t, e.Close())
+			spoil := []func(string, func(string) bool, bool) string{disk.FlipBit, disk.BadSector}[seed%2]
+			require.NotEmpty(t, spoil(dataDir, func(name string) bool { return strings.HasSuffix(name, ".sst") }, false))
+
+			var reports atomic.Int64
+			options := smallReserve
+			options.OnFailure = func(err error) { t.Error(err) }
+			options.OnDamage = func(error) {
+				if reports.Add(1) > 50 {
+					panic("the engine spins")
+				}
+			}
+			e = openPebble(t, disk.Mount(), dataDir, options)
+			defer e.Close()
+			for range 20 {
+				write(e)
+			}
+			time.Sleep(10 * time.Second)
+			if reports.Load() > 0 {
+				noticed++
+				require.True(t, isCorrupt(e.Scrub(storage.Files(disk.Mount()))))
+			}
+		})
+	}
+	require.Greater(t, noticed, 30)
+}
+
+// STO-9.
+func TestABadBlockIsNotReadAgainAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.NewDisk(1)
+		e := openPebble(t, disk.Mount(), dataDir, smallReserve)
+		value := make([]byte, 4<<10)
+		_, _ = rand.NewChaCha8([32]byte{1}).Read(value)
+		apply(t, e, func(b env.Batch) { b.Set([]byte("k"), value) })
+		require.NoError(t, e.Flush())
+		defer e.Close()
+		synctest.Wait()
+		disk.FlipBit(dataDir, func(name string) bool { return strings.HasSuffix(name, ".sst") }, false)
+		var reads atomic.Int64
+		disk.AddHook(func(memfs.Op, string) error { reads.Add(1); return nil })
+		readsOfAGet := func() int64 {
+			_, _, err := e.Get([]byte("k"))
+			require.True(t, isCorrupt(err), "%v", err)
+			return reads.Swap(0)
+		}
+		require.NotZero(t, readsOfAGet())
+		require.Zero(t, readsOfAGet())
+		time.Sleep(time.Hour)
+		require.NotZero(t, readsOfAGet())
 	})
 }

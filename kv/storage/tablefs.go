@@ -17,6 +17,7 @@ import (
 type tableFS struct {
 	vfs.FS
 	randomReads *atomic.Int64 // PebbleOptions.RandomReads
+	badBlocks   *badBlocks
 }
 
 const (
@@ -51,9 +52,11 @@ func (f tableFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 		return file, err
 	}
 	if !slices.Contains(opts, vfs.SequentialReadsOption) {
-		return countedFile{file, f.randomReads}, nil
+		file = countedFile{file, f.randomReads}
+	} else {
+		file = &tableReader{File: file, buffer: tableBuffers.Get().(*[tableReadBytes]byte)}
 	}
-	return &tableReader{File: file, buffer: tableBuffers.Get().(*[tableReadBytes]byte)}, nil
+	return checkedTable{file, name, f.badBlocks}, nil
 }
 
 // Unwrap implements vfs.FS.
@@ -118,8 +121,7 @@ func (r *tableReader) ReadAt(p []byte, offset int64) (int, error) {
 	if end > r.to && len(p) <= tableReadBytes/2 {
 		n, err := r.File.ReadAt(r.buffer[:], offset)
 		if err != nil && !errors.Is(err, io.EOF) {
-			r.from, r.to = 0, 0
-			return 0, err
+			n = 0 // The error may concern a later block than the one that is needed.
 		}
 		r.from, r.to = offset, offset+int64(n)
 	}

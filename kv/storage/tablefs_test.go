@@ -21,7 +21,7 @@ func noise(size int) []byte {
 // backward, with gaps, and beyond the end.
 func TestTableIsReadAsItIs(t *testing.T) {
 	const size = 5*tableReadBytes + 17
-	files := tableFS{vfs.NewMem(), new(atomic.Int64)}
+	files := tableFS{vfs.NewMem(), new(atomic.Int64), new(badBlocks)}
 	w, err := files.Create("1.sst", "")
 	require.NoError(t, err)
 	_, err = w.Write(noise(size))

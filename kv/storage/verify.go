@@ -120,7 +120,7 @@ func verifyBlocks(files vfs.FS, name string, o sstable.ReaderOptions) error {
 	}
 	r, err := sstable.NewReader(context.Background(), readable, o)
 	if err != nil {
-		return err // it has closed the file
+		return errors.Join(err, readable.Close())
 	}
 	return errors.Join(r.ValidateBlockChecksums(), r.Close())
 }

@@ -158,6 +158,19 @@ func (d *Disk) usedFiles(dir string, match func(name string) bool) (files []used
 // or "" if there is none. With spareNewest, the bytes of the newest sync are spared, because damage
 // there looks like a torn write.
 func (d *Disk) FlipBit(dir string, match func(name string) bool, spareNewest bool) string {
+	return d.damage(dir, match, spareNewest, func(f *inode, offset int) {
+		bit := byte(1) << d.random.IntN(8)
+		f.synced[offset] ^= bit
+		f.data[offset] ^= bit
+	})
+}
+
+// BadSector is like FlipBit, but every read of the chosen byte fails with EIO from now on.
+func (d *Disk) BadSector(dir string, match func(name string) bool, spareNewest bool) string {
+	return d.damage(dir, match, spareNewest, func(f *inode, offset int) { f.unreadable = append(f.unreadable, int64(offset)) })
+}
+
+func (d *Disk) damage(dir string, match func(name string) bool, spareNewest bool, do func(f *inode, offset int)) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	files, newest, total := d.usedFiles(dir, match), uint64(0), 0
@@ -178,9 +191,7 @@ func (d *Disk) FlipBit(dir string, match func(name string) bool, spareNewest boo
 	for offset >= files[0].used {
 		offset, files = offset-files[0].used, files[1:]
 	}
-	bit := byte(1) << d.random.IntN(8)
-	files[0].synced[offset] ^= bit
-	files[0].data[offset] ^= bit
+	do(files[0].inode, offset)
 	return files[0].name
 }
 

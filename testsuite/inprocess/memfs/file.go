@@ -55,6 +55,11 @@ func (f *file) ReadAt(p []byte, offset int64) (n int, err error) {
 		if f.inode.isDir() {
 			return syscall.EISDIR
 		}
+		for _, bad := range f.inode.unreadable {
+			if offset <= bad && bad < offset+int64(len(p)) {
+				return syscall.EIO
+			}
+		}
 		if n = copy(p, f.inode.data[min(offset, int64(len(f.inode.data))):]); n < len(p) {
 			return io.EOF
 		}

@@ -22,6 +22,8 @@ type inode struct {
 	// syncedAt numbers the last sync that wrote something, and syncedFrom is its lowest offset.
 	syncedAt   uint64
 	syncedFrom int
+	// unreadable has the offsets of bad sectors.
+	unreadable []int64
 }
 
 type write struct {
