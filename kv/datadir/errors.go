@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"syscall"
+
+	"github.com/holdfastdb/holdfast/kv/node"
 )
 
 // The reasons why a data directory, or a file in it, cannot be used. Errors wrap one of them.
@@ -65,6 +67,10 @@ func ioError(path, what string, err error) error {
 // Advice returns what to do about a disk or permission error, or "" for other errors.
 func Advice(err error) string {
 	switch {
+	case errors.Is(err, ErrKept):
+		return "leave its data directory as it is, and start it again when the other nodes are sound; see the runbook on damaged data"
+	case errors.Is(err, node.ErrDiscarded):
+		return "check the disk, then start the node again: it sets its data aside, and gets new replicas from the other nodes"
 	case IsFull(err):
 		return "free some space or inodes on the disk of the data directory, or enlarge it or the quota, then start the node again; its data is intact"
 	case errors.Is(err, syscall.EROFS):

@@ -18,6 +18,9 @@ type StartOptions struct {
 	OpenEngine func(dir string) (env.Engine, error)
 	// NewNode makes the node.
 	NewNode func(d *Data) (*node.Node, error)
+	// WhyKeep is called if the data is damaged. It returns why the data must not be set aside, or ""
+	// (HEALTH-7).
+	WhyKeep func() string
 }
 
 // Data is a started node together with its log and engine.
@@ -37,15 +40,33 @@ type Data struct {
 // damaged too, the disk is unusable.
 const attempts = 2
 
-// Start opens the log and the engine and starts the node. The caller closes Data when the node is
-// stopped.
+// ErrKept is wrapped by the error of Start if the node cannot run with its damaged data, and may
+// not give it up either.
+var ErrKept = errors.New("the node keeps its damaged data")
+
+// Start opens the log and the engine and starts the node. It sets damaged data aside if the other
+// nodes can replace it, and otherwise runs with it if it can. The caller closes Data when the node
+// is stopped.
 func (d *Dir) Start(o StartOptions) (*Data, error) {
 	for attempt := 1; ; attempt++ {
 		data, err := d.start(&o)
-		if err == nil || !IsDamage(err) || attempt == attempts {
+		damage := err
+		if err == nil {
+			damage = data.Node.Damage()
+		}
+		if !IsDamage(damage) || attempt == attempts {
 			return data, err
 		}
-		if err := d.SetAside(err.Error()); err != nil {
+		switch why := o.WhyKeep(); {
+		case why != "" && err != nil:
+			return nil, fmt.Errorf("%w, because %s. The damage: %w", ErrKept, why, err)
+		case why != "":
+			data.Node.KeepData(why)
+			return data, nil
+		case err == nil:
+			_ = data.Close() // The damage may make that fail too.
+		}
+		if err := d.SetAside(damage.Error()); err != nil {
 			return nil, err
 		}
 	}
@@ -58,7 +79,7 @@ var errLogReplaced = errors.New("this is not the log that was begun when the dat
 
 // IsDamage reports whether err means that durable state has been lost.
 func IsDamage(err error) bool {
-	return node.IsDamage(err) || errors.Is(err, env.ErrCorrupt) || errors.Is(err, errLogReplaced)
+	return node.IsDamage(err) || errors.Is(err, errLogReplaced)
 }
 
 func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
@@ -134,10 +155,10 @@ func (d *Data) Close() error {
 	return errors.Join(errs...)
 }
 
-// Failed is called with the error that made a node stop serving, before the node is closed. Damage
-// that was found while the node ran is recorded for the next start.
+// Failed is called with the error that made a node stop serving, before the node is closed. If the
+// node has decided to give up its data, that is recorded for the next start.
 func (d *Dir) Failed(reason error) error {
-	if reason == nil || !IsDamage(reason) {
+	if !errors.Is(reason, node.ErrDiscarded) {
 		return nil
 	}
 	return d.begin(reason.Error())

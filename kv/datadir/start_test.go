@@ -39,7 +39,8 @@ func options(disk *netsim.Disk) starting {
 	return starting{
 		Options{FS: disk, Path: dir, Identity: nodeOne, Create: true},
 		StartOptions{
-			Log: wal.Options{Store: 55, SegmentBytes: 64 << 10},
+			WhyKeep: func() string { return "" },
+			Log:     wal.Options{Store: 55, SegmentBytes: 64 << 10},
 			OpenEngine: func(path string) (env.Engine, error) {
 				return memory.Open(disk, path, memory.Options{})
 			},
@@ -250,12 +251,16 @@ func TestMarkIsRemovedWhenTheNewReplicaIsCommitted(t *testing.T) {
 	require.Equal(t, id, d.Node.Replica(0).ID())
 }
 
-// Goal: DDIR-11, an error other than damage changes nothing. Method: read errors, another node's
-// data, a check that fails, and a node that does not start.
+// Goal: DDIR-11, only damage that the others can repair changes anything. Method: read errors,
+// another node's data, a check that fails, and a node that does not start.
 func TestOtherErrorsChangeNothing(t *testing.T) {
 	for name, spoil := range map[string]func(o *starting, disk *netsim.Disk){
 		"input": func(_ *starting, disk *netsim.Disk) {
+			disk.Inject(netsim.Fault{Ops: netsim.OpRead, Match: "wal", Count: 1, Err: syscall.ENOMEM})
+		},
+		"damage that must be kept": func(o *starting, disk *netsim.Disk) {
 			disk.Inject(netsim.Fault{Ops: netsim.OpRead, Match: "wal", Count: 1})
+			o.WhyKeep = func() string { return "node 2 is down" }
 		},
 		"another": func(o *starting, _ *netsim.Disk) { o.Identity.Node = 2 },
 		"node": func(o *starting, _ *netsim.Disk) {
@@ -290,15 +295,19 @@ func TestDamageIsSetAsideOnceInAStart(t *testing.T) {
 	require.Equal(t, attempts, starts)
 }
 
-// Goal: damage that a running node found is set aside at the next start, other failures are not.
-// Method: report both.
+// Goal: data that a running node has given up is set aside at the next start, and no other failure
+// has that effect. Method: report both.
 func TestDamageFoundWhileRunningIsRemembered(t *testing.T) {
 	disk := used(t)
 	d := mustStart(t, options(disk))
 	require.NoError(t, d.dir.Failed(nil))
 	require.NoError(t, d.dir.Failed(errors.New("the disk is full")))
+	damage := fmt.Errorf("reading: %w", machine.ErrDamaged)
+	require.NoError(t, d.dir.Failed(damage))
 	require.False(t, marked(t, disk))
-	require.NoError(t, d.dir.Failed(fmt.Errorf("reading: %w", machine.ErrDamaged)))
+	d.Node.NoteDamage(damage)
+	d.Node.Discard()
+	require.NoError(t, d.dir.Failed(d.Node.Failed()))
 	require.NoError(t, d.Close())
 	d = mustStart(t, options(disk))
 	require.Nil(t, d.Node.Replica(0))

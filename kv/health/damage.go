@@ -1,52 +1,111 @@
 package health
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// ScrubProblems returns the problem that a node's last scrub has found, if any. s may be nil.
-func ScrubProblems(s *kvpb.ScrubStatus) []*kvpb.NodeProblem {
+// DamageProblems returns the problem of a node that has found damage, or whose last scrub could not
+// read its data. keptBecause is the last result of WhyKeep. scrub may be nil.
+func DamageProblems(damage error, keptBecause string, scrub *kvpb.ScrubStatus) []*kvpb.NodeProblem {
 	switch {
-	case s.GetDamage() != "":
-		return []*kvpb.NodeProblem{DiskDamaged.Problem("it keeps serving until the other nodes can replace its data: %s", s.Damage)}
-	case s.GetError() != "":
-		return []*kvpb.NodeProblem{DiskDamaged.Problem("its data could not be verified: %s", s.Error)}
+	case damage != nil:
+		why := cmp.Or(keptBecause, "the other nodes have to verify their copies first")
+		return []*kvpb.NodeProblem{DiskDamaged.Problem("it keeps its data, because %s. The damage: %v", why, damage)}
+	case scrub.GetError() != "":
+		return []*kvpb.NodeProblem{DiskDamaged.Problem("its data could not be verified: %s", scrub.Error)}
 	}
 	return nil
 }
 
-// CanDiscard reports whether a damaged node may give up its data, because each of its groups has a
-// sound majority without it (HEALTH-7). others are the statuses of the nodes that have responded.
-// They must be newer than the node's report of its own damage, so that two nodes that find damage
-// at the same time do not rely on each other.
-func CanDiscard(own *kvpb.NodeStatus, others []*kvpb.NodeStatus) bool {
-	for _, g := range own.Groups {
-		if g.Joint {
-			return false
+// WhyKeep returns why a damaged node must keep its data, and what an operator can do about that. It
+// returns "" if each of the node's groups has a sound majority without it (HEALTH-7).
+//
+// others are the statuses of the nodes that have responded, and may include nil. They must be newer
+// than groups, and than the node's report of its own damage, so that two nodes that find damage at
+// the same time do not rely on each other.
+func WhyKeep(node uint64, groups []*kvpb.GroupStatus, others []*kvpb.NodeStatus) string {
+	for _, g := range groups {
+		if !slices.Contains(g.Voters, node) {
+			continue
 		}
-		sound := 0
+		if g.Joint {
+			return "the members of a partition are changing"
+		}
+		if len(g.Voters) < 3 {
+			return fmt.Sprintf("a partition has %d of the 3 replicas that a repair needs: take a backup, and restore it into a new cluster", len(g.Voters))
+		}
+		sound, objection := 0, ""
 		for _, m := range g.Configuration {
-			holds := func(s *kvpb.NodeStatus) bool { return isSound(s) && hasReplica(s, g.Group, m.Replica) }
-			if m.Role == kvpb.MemberRole_VOTER && m.Node != own.Node && slices.ContainsFunc(others, holds) {
+			if m.Role != kvpb.MemberRole_VOTER || m.Node == node {
+				continue
+			}
+			if why := whyUnsound(statusOf(others, m.Node), g, m.Replica); why != "" {
+				objection = fmt.Sprintf("node %d %s", m.Node, why)
+			} else {
 				sound++
 			}
 		}
-		if slices.Contains(g.Voters, own.Node) && sound <= len(g.Voters)/2 {
-			return false
+		if sound <= len(g.Voters)/2 {
+			return objection
 		}
 	}
-	return true
+	return ""
 }
 
-func isSound(s *kvpb.NodeStatus) bool {
-	disables := func(p *kvpb.NodeProblem) bool { return p.State == Damaged || p.State == Stalled || p.State == Full }
-	return s.GetFailure() == "" && !slices.ContainsFunc(s.GetProblems(), disables)
+func statusOf(all []*kvpb.NodeStatus, node uint64) *kvpb.NodeStatus {
+	if i := slices.IndexFunc(all, func(s *kvpb.NodeStatus) bool { return s.GetNode() == node }); i >= 0 {
+		return all[i]
+	}
+	return nil
 }
 
-// hasReplica reports whether a node has exactly this replica. One that has lost its data has none,
-// or a replica with another ID.
-func hasReplica(s *kvpb.NodeStatus, group, replica uint64) bool {
-	return slices.ContainsFunc(s.GetGroups(), func(g *kvpb.GroupStatus) bool { return g.Group == group && g.Replica == replica })
+// whyUnsound returns why a node's replica of a group cannot be relied on, or "". s is nil if the
+// node has not responded.
+func whyUnsound(s *kvpb.NodeStatus, group *kvpb.GroupStatus, replica uint64) string {
+	has := func(state string) bool {
+		return slices.ContainsFunc(s.Problems, func(p *kvpb.NodeProblem) bool { return p.State == state })
+	}
+	// A node that has lost its data has no replica, or one with another ID.
+	upToDate := func(g *kvpb.GroupStatus) bool {
+		return g.Group == group.Group && g.Replica == replica && g.Applied >= group.Commit
+	}
+	switch {
+	case s == nil || s.Failure != "":
+		return "is down: start it"
+	case has(Damaged):
+		return "is damaged too: add a new node, then remove one of the damaged nodes"
+	case has(Stalled):
+		return "is stalled"
+	case has(Full):
+		return "is full: give it more space"
+	case s.Scrub == nil:
+		return "runs a version that cannot verify its data: upgrade it"
+	case !slices.ContainsFunc(s.Groups, upToDate):
+		return "has not caught up yet"
+	}
+	return ""
+}
+
+// GroupsSeenBy returns the newest status of each group among those of some nodes, for a node that
+// cannot read its own log. complete is false if a partition is missing.
+func GroupsSeenBy(others []*kvpb.NodeStatus) (groups []*kvpb.GroupStatus, complete bool) {
+	newest := map[uint64]*kvpb.GroupStatus{}
+	expected := 1
+	for _, s := range others {
+		expected = max(expected, int(s.GetGroupCount()))
+		for _, g := range s.GetGroups() {
+			if known := newest[g.Group]; len(g.Voters) > 0 && (known == nil || g.Commit > known.Commit) {
+				newest[g.Group] = g
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(newest)) {
+		groups = append(groups, newest[id])
+	}
+	return groups, len(groups) >= expected
 }

@@ -27,7 +27,10 @@
 //	         do without it. In the others it leads and takes entries, since nothing could be
 //	         deleted otherwise. A replica that catches up, from the log or from a Raft snapshot,
 //	         takes no more between two measurements than the disk has room for.
-//	HEALTH-7 A node that finds damage in data that nobody has needed gives up its data only while
-//	         each group in which it votes has a sound majority without it. Until then it keeps
-//	         serving.
+//	HEALTH-7 A node gives up damaged data only when each group in which it votes has a majority
+//	         without it that has the data, and has verified its files since the damage was found.
+//	         Until then it keeps voting and storing entries. A read or a copy that meets damage
+//	         fails, and does not stop the node.
+//	HEALTH-8 A node is impaired while its data is damaged. It transfers its leaderships to nodes that
+//	         are not, and is offered none. It still campaigns, since all nodes may be impaired.
 package health

@@ -4882,7 +4882,10 @@ type NodeStatus struct {
 	// max_level is below 9 do not report them.
 	EtcdPorts []*EtcdPort `protobuf:"bytes,21,rep,name=etcd_ports,json=etcdPorts,proto3" json:"etcd_ports,omitempty"`
 	// scrub is unset in versions that do not verify their data in the background.
-	Scrub         *ScrubStatus `protobuf:"bytes,22,opt,name=scrub,proto3" json:"scrub,omitempty"`
+	Scrub *ScrubStatus `protobuf:"bytes,22,opt,name=scrub,proto3" json:"scrub,omitempty"`
+	// group_count is the number of Raft groups of a sharded cluster: its partitions and the metadata
+	// group. It is 0 if the node does not know it, and in older versions.
+	GroupCount    uint32 `protobuf:"varint,23,opt,name=group_count,json=groupCount,proto3" json:"group_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5069,6 +5072,13 @@ func (x *NodeStatus) GetScrub() *ScrubStatus {
 		return x.Scrub
 	}
 	return nil
+}
+
+func (x *NodeStatus) GetGroupCount() uint32 {
+	if x != nil {
+		return x.GroupCount
+	}
+	return 0
 }
 
 type ScrubRequest struct {
@@ -8299,7 +8309,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
-	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\x9d\x06\n" +
+	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xbe\x06\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -8326,7 +8336,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\bproblems\x18\x14 \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\x124\n" +
 	"\n" +
 	"etcd_ports\x18\x15 \x03(\v2\x15.holdfast.v1.EtcdPortR\tetcdPorts\x12.\n" +
-	"\x05scrub\x18\x16 \x01(\v2\x18.holdfast.v1.ScrubStatusR\x05scrub\"\x0e\n" +
+	"\x05scrub\x18\x16 \x01(\v2\x18.holdfast.v1.ScrubStatusR\x05scrub\x12\x1f\n" +
+	"\vgroup_count\x18\x17 \x01(\rR\n" +
+	"groupCount\"\x0e\n" +
 	"\fScrubRequest\"\x8e\x01\n" +
 	"\vScrubStatus\x12\x1a\n" +
 	"\bfinished\x18\x01 \x01(\x03R\bfinished\x12\x1f\n" +

@@ -15,7 +15,7 @@ import (
 //
 // Keys, sessions and the applied index are written to the engine in the same batch (MACH-2). A call
 // uses one batch, unless a command has to scan the engine and so starts another. Any error is
-// fatal: nothing is appended to out, and every later call returns the same error.
+// fatal: nothing is appended to out, and every later call returns the same error until Reload.
 //
 // A small entry can have a large result, so use ApplyUpTo for entries that come from clients.
 func (m *Machine) Apply(entries []raft.Entry, out []Result) ([]Result, error) {

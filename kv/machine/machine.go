@@ -51,22 +51,33 @@ func Open(group raft.GroupID, owner raft.ReplicaID, engine env.Engine, limits Li
 	if owner == 0 {
 		return nil, fmt.Errorf("machine: partition %d: 0 is not a valid replica ID", group)
 	}
-	record, err := claimState(engine, group, owner)
-	if err != nil {
-		return nil, fmt.Errorf("machine: open partition %d: %w", group, err)
-	}
-	m := &Machine{engine: engine, owner: owner, installed: record.installed}
-	if m.state, err = loadState(engine, layout{group, record.image}, &limits); err != nil {
-		return nil, fmt.Errorf("machine: open partition %d: %w", group, err)
-	}
-	if m.journal.journalHead, err = readJournalHead(engine, m.store.keys); err != nil {
-		return nil, fmt.Errorf("machine: open partition %d: %w", group, err)
-	}
-	if m.store.meta.index < m.installed.Index {
-		return nil, fmt.Errorf("machine: open partition %d: %w", group, damagef(
-			"the state is at entry %d, but a snapshot of entry %d was installed", m.store.meta.index, m.installed.Index))
+	m := &Machine{engine: engine, owner: owner}
+	if err := m.load(group, &limits); err != nil {
+		return nil, err
 	}
 	return m, nil
+}
+
+// load reads the state from the engine. It changes the machine only if it succeeds.
+func (m *Machine) load(group raft.GroupID, limits *Limits) error {
+	failed := func(err error) error { return fmt.Errorf("machine: open partition %d: %w", group, err) }
+	record, err := claimState(m.engine, group, m.owner)
+	if err != nil {
+		return failed(err)
+	}
+	loaded, err := loadState(m.engine, layout{group, record.image}, limits)
+	if err != nil {
+		return failed(err)
+	}
+	head, err := readJournalHead(m.engine, loaded.store.keys)
+	if err != nil {
+		return failed(err)
+	}
+	if index := loaded.store.meta.index; index < record.installed.Index {
+		return failed(damagef("the state is at entry %d, but a snapshot of entry %d was installed", index, record.installed.Index))
+	}
+	m.state, m.installed, m.journal = loaded, record.installed, journal{journalHead: head}
+	return nil
 }
 
 // Group returns the machine's partition.

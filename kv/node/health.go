@@ -94,7 +94,7 @@ func (h *healthCheck) probePeers() {
 			}
 		}
 	}
-	if slices.ContainsFunc(done, h.monitor.MuchFaster) {
+	if h.monitor.Impaired() || slices.ContainsFunc(done, h.monitor.MuchFaster) {
 		h.touchAll()
 	}
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -157,7 +156,9 @@ func (l *lifecycle) create(g *group, id raft.ReplicaID, first raft.Persist, rest
 func (l *lifecycle) open(g *group, id raft.ReplicaID, restored raft.Restored) error {
 	deps := &l.deps
 	m, err := machine.Open(g.id, id, deps.Engine, l.cfg.Limits)
-	if err != nil {
+	if replica.IsDamage(err) {
+		m = machine.Unreadable(g.id, id, deps.Engine, l.cfg.Limits, err)
+	} else if err != nil {
 		return fmt.Errorf("partition %d: opening its state: %w", g.id, err)
 	}
 	if deps.Rows != nil {
@@ -180,11 +181,4 @@ func (l *lifecycle) open(g *group, id raft.ReplicaID, restored raft.Restored) er
 	l.groups.touch(g)
 	l.onOpen(r)
 	return nil
-}
-
-// IsDamage reports whether an error from New or Failed means that the node's data is damaged. The
-// data must then be set aside, and the node must rejoin the cluster.
-func IsDamage(err error) bool {
-	var corrupt *wal.CorruptError
-	return errors.Is(err, replica.ErrDamaged) || errors.Is(err, machine.ErrDamaged) || errors.As(err, &corrupt)
 }

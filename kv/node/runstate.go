@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
+	"github.com/holdfastdb/holdfast/kv/replica"
 )
 
 // runState records whether the node is still serving, and lets any part of the node stop it.
@@ -13,7 +15,8 @@ type runState struct {
 	// failure is the first error that stopped the node.
 	failure error
 	// stop stops the whole node.
-	stop func()
+	stop   func()
+	health *health.Monitor
 }
 
 // Stopped reports whether the node has stopped or failed.
@@ -26,6 +29,15 @@ func (s *runState) Fail(err error) {
 	}
 	s.failure = err
 	s.stop()
+}
+
+// ReadFailed handles an error from reading stored data. Damage does not stop the node (HEALTH-7).
+func (s *runState) ReadFailed(err error) {
+	if replica.IsDamage(err) {
+		s.health.SetDamage(err)
+		return
+	}
+	s.Fail(fmt.Errorf("%w; the node stops serving", err))
 }
 
 // StopMessage explains to a client why a stopped node does not serve it.

@@ -29,6 +29,9 @@ func (n *Node) Status() *kvpb.NodeStatus {
 	s.Members = dir.Members()
 	s.Sharded, s.TableVersion, s.Refused = n.cfg.sharded(), dir.TableVersion(), dir.Rejection()
 	s.ClusterId, s.Level, s.MaxLevel = dir.ClusterID(), uint32(dir.Level()), uint32(n.cfg.Limits.MaxLevel)
+	if t := n.Table(); t != nil {
+		s.GroupCount = uint32(t.Cluster.Partitions) + 1
+	}
 	for r := range n.Replicas() {
 		s.Groups = append(s.Groups, groupStatus(r))
 	}
@@ -37,12 +40,8 @@ func (n *Node) Status() *kvpb.NodeStatus {
 
 // Problems returns the reasons why the node is damaged, stalled, full, slow or overloaded.
 func (n *Node) Problems() []*kvpb.NodeProblem {
-	return slices.Concat(health.ScrubProblems(n.scrub), n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems())
+	return slices.Concat(health.DamageProblems(n.Damage(), n.keptBecause, n.scrub), n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems())
 }
-
-// SetScrub records what the shell has learned by verifying the node's files. s must not change
-// afterwards.
-func (n *Node) SetScrub(s *kvpb.ScrubStatus) { n.scrub = s }
 
 // Counters count events since the node started.
 type Counters struct {

@@ -83,13 +83,10 @@ func (j *applyJob) Done() {
 	r.applying = false
 	readers := j.readers
 	r.reads.waiting -= len(readers)
-	if j.err != nil {
-		j.discard()
-		r.node.Fail(fmt.Errorf("partition %d: applying entries from %d on: %w; "+
-			"the node stops serving; restart it to recover from its log", r.group, r.applied+1, j.err))
-		return
+	if j.err != nil && !r.stopped {
+		r.cannotApply(fmt.Errorf("partition %d: applying entries from %d on: %w", r.group, r.applied+1, j.err))
 	}
-	if r.stopped {
+	if j.err != nil || r.stopped || r.stateIsWrong() {
 		j.discard()
 		return
 	}
@@ -188,9 +185,13 @@ func (r *Replica) reportApplied() {
 	}
 }
 
-// discard ends the job of a replica that has stopped or is about to stop.
+// discard ends the job of a replica that has stopped or halted.
 func (j *applyJob) discard() {
 	r := j.replica
+	why := Stopped
+	if r.halt.damage != nil && !r.stopped {
+		why = Unreadable
+	}
 	if j.install != nil {
 		j.install = nil
 		r.receiver.abandonInstallation()
@@ -201,7 +202,7 @@ func (j *applyJob) discard() {
 	}
 	for _, rd := range append(j.readers, j.blocked...) {
 		if rd != nil {
-			rd.ReadDropped(Stopped)
+			rd.ReadDropped(why)
 		}
 	}
 	j.blocked = nil
@@ -236,6 +237,11 @@ func (r *Replica) machineHangs(now env.Instant) bool {
 // it is idle.
 func (r *Replica) startApply(now env.Instant) {
 	if r.applying || r.stopped {
+		return
+	}
+	if r.halt.damage != nil {
+		r.applyDelay.until = env.Never
+		r.startReload(now)
 		return
 	}
 	if r.nothingToApply() {

@@ -16,6 +16,7 @@ type core struct {
 	now env.Instant
 	// stopped is set by Replica.Stop. The Raft core must not be driven after that.
 	stopped bool
+	halt    halt
 
 	group           raft.GroupID
 	id              raft.ReplicaID

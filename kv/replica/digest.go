@@ -152,7 +152,8 @@ func (s *digestScan) Done() {
 		s.close()
 	}
 	if s.err != nil && !d.stopped {
-		d.host.Fail(fmt.Errorf("partition %d: reading the state for a digest: %w; the node stops serving", d.group, s.err))
+		d.digest = Digest{}
+		d.host.ReadFailed(fmt.Errorf("partition %d: reading the state for a digest: %w", d.group, s.err))
 	}
 }
 

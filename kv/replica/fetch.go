@@ -32,8 +32,7 @@ func (f *applyFetch) Done() {
 		return // a Raft snapshot was installed meanwhile
 	}
 	if f.err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: reading committed entries %d to %d back: %w; the node stops serving",
-			r.group, f.lo, f.hi, f.err))
+		r.cannotApply(fmt.Errorf("partition %d: reading committed entries %d to %d back: %w", r.group, f.lo, f.hi, f.err))
 		return
 	}
 	r.fetched = f.entries
@@ -64,9 +63,11 @@ func (f *peerFetch) Done() {
 		f.entries, f.err = nil, nil // the follower gets a Raft snapshot instead
 	}
 	if f.err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: reading entries %d to %d for a follower: %w; the node stops serving",
-			r.group, f.fetch.Lo, f.fetch.Hi, f.err))
-		return
+		r.node.ReadFailed(fmt.Errorf("partition %d: reading entries %d to %d for a follower: %w", r.group, f.fetch.Lo, f.fetch.Hi, f.err))
+		if !IsDamage(f.err) {
+			return
+		}
+		r.compactor.compactPast(f.fetch.Lo)
 	}
 	r.raft.Fetched(f.fetch.Peer, f.fetch.Lo, f.entries)
 }

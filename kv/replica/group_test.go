@@ -60,7 +60,8 @@ type testNode struct {
 	failure    error
 	reports    []hashReport
 	sent       int
-	reads      int // counts the reads of the log
+	reads      int   // counts the reads of the log
+	damage     error // the last that the replica has reported
 	unreadable error
 	mute       bool // the log returns neither entries nor an error
 	// proposed are all payloads that were ever submitted here.
@@ -236,6 +237,15 @@ func (h *testNode) Persist(r *Replica, p raft.Persist) {
 // Submit implements Node.
 func (h *testNode) Submit(_ *Replica, lane env.Lane, job env.Job) {
 	h.jobs[lane] = append(h.jobs[lane], job)
+}
+
+// ReadFailed implements Node.
+func (h *testNode) ReadFailed(err error) {
+	if IsDamage(err) {
+		h.damage = err
+	} else {
+		h.Fail(err)
+	}
 }
 
 // Fail implements Node.

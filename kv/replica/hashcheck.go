@@ -21,6 +21,8 @@ type HashChecker struct {
 
 // hashHost sends state hashes, and stops the node if they differ.
 type hashHost interface {
+	// Disown halts the replica for good.
+	Disown(damage error)
 	SendHash(to raft.ReplicaID, index, hash uint64)
 	Fail(err error)
 }
@@ -97,10 +99,9 @@ func (h *HashChecker) Receive(from raft.ReplicaID, index, hash uint64) {
 	h.check(p)
 }
 
-// check stops the node if its replica's state is wrong (REP-7): either a majority agrees on another
-// state, or all members have reported and no majority has this state. A corrupt replica must not
-// stop the others, but if it is unclear which replica is corrupt, none may continue. A replica that
-// a majority contradicts is damaged: the next start discards its data, and the group replaces it.
+// check acts if the replica's state is wrong (REP-7). A replica that a majority contradicts is
+// damaged, and halts until it is replaced. If all members have reported and no majority has this
+// state, it is unclear which replica is corrupt, so the node stops.
 func (h *HashChecker) check(p *hashPoint) {
 	if !p.reached {
 		return
@@ -127,8 +128,8 @@ func (h *HashChecker) check(p *hashPoint) {
 		switch {
 		case a.hash == p.own:
 		case agree > members/2:
-			h.host.Fail(damaged(h.group, "its state at entry %d differs from a majority's (hash %016x here, %016x there); "+
-				"the node stops serving", p.index, p.own, a.hash))
+			h.host.Disown(damaged(h.group, "its state at entry %d differs from a majority's (hash %016x here, %016x there)",
+				p.index, p.own, a.hash))
 			return
 		case !undecided:
 			h.host.Fail(fmt.Errorf("partition %d: the replicas' states at entry %d differ without a majority (hash %016x here, "+

@@ -14,6 +14,7 @@ import (
 type failureRecorder struct{ failure error }
 
 func (*failureRecorder) SendHash(raft.ReplicaID, uint64, uint64) {}
+func (f *failureRecorder) Disown(err error)                      { f.failure = err }
 func (f *failureRecorder) Fail(err error)                        { f.failure = err }
 
 // atFirstHashPoint returns the checker of a replica in a group of the given size, which has reached
@@ -78,7 +79,7 @@ func TestReportsCountOnceAndForTheirPoint(t *testing.T) {
 	require.NoError(t, host.failure)
 }
 
-// Goal: REP-7, a corrupt replica only stops itself. Method: flip a bit in one of three engines.
+// Goal: REP-7, a corrupt replica only halts itself. Method: flip a bit in one of three engines.
 func TestOneCorruptReplicaStopsAlone(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	l.put("k", "v")
@@ -95,11 +96,15 @@ func TestOneCorruptReplicaStopsAlone(t *testing.T) {
 	require.NoError(t, h.engine.Apply(b))
 	require.NoError(t, h.start())
 	h.turn()
-	for i := 0; i < HashEvery+50 && h.failure == nil; i++ {
+	for i := 0; i < HashEvery+50; i++ {
 		l.put("k", fmt.Sprint(i))
 		l.finishTurn()
 	}
 	require.NoError(t, g.nodes[0].failure)
 	require.NoError(t, g.nodes[1].failure)
-	require.ErrorIs(t, h.failure, ErrDamaged, "the next start replaces it")
+	require.NoError(t, h.failure)
+	require.ErrorIs(t, h.r.Halted(), ErrDamaged)
+	require.ErrorIs(t, h.damage, ErrDamaged)
+	require.Equal(t, Unreadable, h.get("k", true).drop)
+	require.Equal(t, l.r.Raft().LastIndex(), h.r.Raft().Durable(), "it still stores entries")
 }

@@ -28,6 +28,9 @@ type Node interface {
 	Health() *health.Monitor
 	// Fail stops the node, because it can no longer keep its guarantees.
 	Fail(err error)
+	// ReadFailed reports that stored data could not be read. It stops the node, unless the error is
+	// damage (HEALTH-7).
+	ReadFailed(err error)
 }
 
 // LogReader reads entries that the Raft core does not have in memory.
@@ -35,10 +38,11 @@ type LogReader interface {
 	ReadEntries(g raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.Entry, error)
 }
 
-// jobHost runs the jobs of a part, and stops the node if one of them fails.
+// jobHost runs the jobs of a part, and is told if one of them fails.
 type jobHost interface {
 	Submit(lane env.Lane, job env.Job)
 	Fail(err error)
+	ReadFailed(err error)
 }
 
 // boundNode is a Node bound to one replica. It implements the host interfaces of the parts, so that
@@ -55,3 +59,12 @@ func (n *boundNode) Submit(lane env.Lane, job env.Job) { n.Node.Submit(n.replica
 func (n *boundNode) SendHash(to raft.ReplicaID, index, hash uint64) {
 	n.Node.SendHash(to, n.replica, index, hash)
 }
+
+// ReadFailed implements jobHost.
+func (n *boundNode) ReadFailed(err error) {
+	n.replica.membership.NoteUnreadable()
+	n.Node.ReadFailed(err)
+}
+
+// Disown implements hashHost.
+func (n *boundNode) Disown(damage error) { n.replica.disown(damage) }

@@ -67,9 +67,10 @@ func TestFollowerFarBehindIsFedFromTheLog(t *testing.T) {
 	g.requireConverged()
 }
 
-// Goal: a log that cannot be read stops the node and ends all requests. Method: a failing log.
+// Goal: an error of the log that is not damage stops the node and ends all requests. Method: a
+// failing log.
 func TestUnreadableLogStopsTheNode(t *testing.T) {
-	for _, err := range []error{errors.New("bad sector"), wal.ErrNoEntries, nil} {
+	for _, err := range []error{errors.New("too many open files"), wal.ErrNoEntries, nil} {
 		_, l := settled(t, 1, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 		w := l.put("k", "v")
 		l.turn()
@@ -77,7 +78,7 @@ func TestUnreadableLogStopsTheNode(t *testing.T) {
 		require.Len(t, l.jobs[env.LaneFetch], 1)
 		l.unreadable, l.mute = err, err == nil
 		l.run(env.LaneFetch)
-		require.ErrorContains(t, l.failure, "stops serving")
+		require.ErrorContains(t, l.failure, "reading committed entries")
 		if err != nil {
 			require.ErrorIs(t, l.failure, err)
 		}

@@ -42,9 +42,9 @@ func (p *PinnedReads) ready(index uint64, into []Reader) []Reader {
 	return into
 }
 
-// stop drops all reads.
-func (p *PinnedReads) stop() {
+// dropAll ends all reads.
+func (p *PinnedReads) dropAll(why Drop) {
 	for p.waiting.len() > 0 {
-		p.readState.drop([]Reader{p.waiting.pop().reader}, Stopped)
+		p.readState.drop([]Reader{p.waiting.pop().reader}, why)
 	}
 }

@@ -105,12 +105,14 @@ func (r *Replica) ReadStale(rd Reader) {
 	}
 }
 
-// admit counts a read as pending and returns true, or drops the read if the replica has stopped or
-// has too many.
+// admit counts a read as pending and returns true, or drops the read if the replica has stopped, is
+// halted or has too many.
 func (r *Replica) admit(rd Reader) bool {
 	switch {
 	case r.stopped:
 		rd.ReadDropped(Stopped)
+	case r.halt.damage != nil:
+		rd.ReadDropped(Unreadable)
 	case r.reads.waiting >= r.cfg.MaxWaitingReads:
 		r.limits.Observer.Reached(limit.WaitingReads)
 		rd.ReadDropped(Overloaded)

@@ -9,8 +9,7 @@ import (
 )
 
 // ErrDamaged means that a replica's log and state machine contradict each other, so one of them has
-// lost durable data. The replica must never vote or acknowledge entries again, and must be replaced
-// under a new id.
+// lost durable data, or that its state is wrong. It must be replaced under a new id.
 var ErrDamaged = errors.New("the replica is damaged")
 
 func damaged(group raft.GroupID, format string, args ...any) error {
@@ -21,6 +20,10 @@ func damaged(group raft.GroupID, format string, args ...any) error {
 // the engine has installed a Raft snapshot that the log does not record yet, it returns the
 // snapshot's mark for the Raft core to restore.
 func reconcile(group raft.GroupID, restored *raft.Restored, m *machine.Machine) (*raft.Mark, error) {
+	if m.Failed() != nil { // The check follows when the state can be read.
+		restored.Applied = restored.SnapIndex
+		return nil, nil
+	}
 	applied, term := m.Applied()
 	mark, installed := m.Installed()
 	if installed && mark.Index > restored.SnapIndex && restored.TermAt(mark.Index) != mark.Term {

@@ -81,7 +81,7 @@ type Replica struct {
 
 // New starts a replica from its recovered state. restored.Applied is ignored, because the state
 // machine knows its applied index. If the log and the state machine contradict each other, the
-// error wraps ErrDamaged.
+// error wraps ErrDamaged. If the state machine has failed, the replica starts halted.
 func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, node Node, now env.Instant) (*Replica, error) {
 	if cfg.MaxWaitingReads > cfg.Raft.MaxPendingReads {
 		return nil, fmt.Errorf("partition %d: MaxWaitingReads (%d) must not exceed Raft.MaxPendingReads (%d)",
@@ -108,8 +108,14 @@ func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, 
 	r.job.replica = r
 	r.connectParts(restored.Tail)
 	r.beginReplay(now)
-	if err := r.receiver.adoptLeftover(m); err != nil {
+	if err = m.Failed(); err == nil {
+		err = r.receiver.adoptLeftover(m)
+	}
+	if err != nil && !IsDamage(err) {
 		return nil, err
+	}
+	if err != nil {
+		r.cannotApply(err)
 	}
 	return r, nil
 }
@@ -205,8 +211,8 @@ func (r *Replica) Deadline() env.Instant {
 		return env.Never
 	}
 	return min(env.Instant(r.raft.Deadline()), r.applyDelay.deadline(r.applying), r.sender.deadline(), r.receiver.deadline(),
-		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active()), r.lockWait.deadline(),
-		r.digester.deadline())
+		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active() || r.halt.damage != nil), r.lockWait.deadline(),
+		r.digester.deadline(), r.reloadDeadline())
 }
 
 // Tick advances the time.
@@ -268,7 +274,9 @@ func (r *Replica) Turn(now env.Instant) {
 		r.lockWait.expire(now)
 	}
 	r.leaseClock.observe(now)
-	r.propose(now)
+	if r.halt.damage == nil {
+		r.propose(now)
+	}
 	r.requestReadIndex(now)
 	out := r.raft.Output()
 	if out.ConfigChanged {
@@ -285,6 +293,9 @@ func (r *Replica) Turn(now env.Instant) {
 	}
 	r.settleReads(&out)
 	r.expireGranted(now)
+	if r.halt.damage != nil {
+		r.dropRequests()
+	}
 	if !r.leadsIn(r.appendedTerm) {
 		r.abandonAppended()
 	}
@@ -310,7 +321,7 @@ func (r *Replica) Stop() {
 	r.abandonAppended()
 	r.barrier.lift()
 	r.lockWait.stop()
-	r.pinned.stop()
+	r.pinned.dropAll(Stopped)
 	r.reads.dropAll(Stopped)
 	r.watches.Stop()
 	r.sender.stop()

@@ -19,6 +19,8 @@ const (
 	BarrierLifted
 	// Locked means that the request had no effect, because a transaction holds a key lock.
 	Locked
+	// Unreadable means that the request had no effect, because damage has halted the replica.
+	Unreadable
 )
 
 // Writer waits for the result of a write. Exactly one of its methods is called (REP-6).

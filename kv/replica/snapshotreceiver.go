@@ -177,6 +177,14 @@ func (r *SnapshotReceiver) takeInstallation(applied uint64) *installation {
 	return in
 }
 
+// refusePending fails the work that waits for the apply job, which cannot run.
+func (r *SnapshotReceiver) refusePending(err error) {
+	if in := r.pending; in != nil {
+		r.pending, in.err = nil, err
+		r.finish(in)
+	}
+}
+
 // abandonInstallation records that the apply job with the installation was discarded.
 func (r *SnapshotReceiver) abandonInstallation() { r.busy = false }
 
@@ -184,6 +192,9 @@ func (r *SnapshotReceiver) abandonInstallation() { r.busy = false }
 // state, and the Raft core has restored it.
 func (r *SnapshotReceiver) finish(in *installation) (restored bool) {
 	r.busy = false
+	if !in.fatal && IsDamage(in.err) && !errors.Is(in.err, machine.ErrDamaged) { // The latter may be the sender's.
+		r.host.ReadFailed(fmt.Errorf("partition %d: receiving a snapshot: %w", r.group, in.err))
+	}
 	switch {
 	case r.stopped:
 	case in.fatal:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
@@ -40,6 +41,9 @@ func (w *problemWatch) poll() {
 	}
 	if s.service.TakeCongested() {
 		s.node.NoteShedResponses()
+	}
+	if s.node.Damage() != nil {
+		sleep.Wake(s.damaged)
 	}
 	problems := s.node.Problems()
 	stall := ""

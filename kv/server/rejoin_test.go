@@ -237,8 +237,8 @@ func testLostDiskComesBackWithRejoin(t *testing.T) {
 	require.Equal(t, before, c.group(victim).Replica)
 }
 
-// A cluster of one node with a damaged log cannot be repaired. It stays unavailable and says why,
-// also after restarts, and the damaged data is kept.
+// A cluster of one node with a damaged log cannot be repaired. It does not start and says why,
+// and the damaged data stays in place.
 func TestDamagedClusterOfOneStaysUnavailable(t *testing.T) {
 	inVirtualTime(t, testDamagedClusterOfOneStaysUnavailable)
 }
@@ -252,17 +252,10 @@ func testDamagedClusterOfOneStaysUnavailable(t *testing.T) {
 	dir := c.config(1, false).Dir
 	damage(t, one(t, dir, "wal/wal-*.log"))
 	for range 2 {
-		c.start(1, false)
-		st := c.status(1)
-		require.Equal(t, kvpb.Health_REJOINING, st.Health)
-		require.Contains(t, st.HealthReason, "the log is damaged")
-		require.Contains(t, st.HealthReason, "at offset")
-		_, err := c.clients[1].Put(t.Context(), &kvpb.PutRequest{Key: []byte("k"), Value: []byte("v")})
-		require.ErrorContains(t, err, "lost its data")
-		_, err = c.clients[1].Get(t.Context(), &kvpb.GetRequest{Key: []byte("key1"), Stale: true})
-		require.ErrorContains(t, err, "lost its data")
-		require.DirExists(t, filepath.Join(dir, "damaged-1", "wal"))
-		require.NoDirExists(t, filepath.Join(dir, "damaged-2"))
-		c.stop(1)
+		_, err := Start(c.config(1, false))
+		require.ErrorIs(t, err, datadir.ErrKept)
+		require.ErrorContains(t, err, "the log is damaged")
+		require.ErrorContains(t, err, "at offset")
+		require.NoDirExists(t, filepath.Join(dir, "damaged-1"))
 	}
 }

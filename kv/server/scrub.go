@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/storage"
@@ -29,8 +27,6 @@ const (
 	// second.
 	scrubStep  = 1 << 20
 	scrubPause = time.Second / 16
-	// discardPoll is how often a damaged node asks whether the others can do without it.
-	discardPoll = 5 * time.Second
 )
 
 // scrubber verifies the node's files in the background, so that damage is repaired before a second
@@ -66,25 +62,17 @@ func (s *Server) startScrubbing() {
 	}, func() float64 { return float64(c.status.Load().Finished) }))
 	s.endScrub = cancel
 	s.running.Go(func() { c.run(ctx) })
+	s.running.Go(func() { s.repair(ctx) })
 }
 
 // run makes passes until ctx ends.
 func (c *scrubber) run(ctx context.Context) {
 	due := time.NewTimer(firstScrubAfter)
 	defer due.Stop()
-	var failure error
 	for {
-		// The first pause lets whoever has asked for the pass learn its result.
-		var poll <-chan time.Time
-		if datadir.IsDamage(failure) {
-			poll = time.After(discardPoll)
-		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-poll:
-			c.discardIfSafe(ctx, failure)
-			continue
 		case <-c.wake:
 		case <-due.C:
 		}
@@ -93,7 +81,7 @@ func (c *scrubber) run(ctx context.Context) {
 		c.nextPass = make(chan struct{})
 		c.mu.Unlock()
 
-		failure = c.pass(ctx)
+		failure := c.pass(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -131,33 +119,13 @@ func (c *scrubber) pass(ctx context.Context) error {
 		s.log.Info("verified the stored data", "bytes", files.read, "took", took.Round(time.Millisecond))
 	}
 	c.status.Store(status)
-	s.loop.Post(func() { s.node.SetScrub(status) })
-	return err
-}
-
-// discardIfSafe stops the node if the others can replace its data (HEALTH-7). Its next start then
-// sets the data aside.
-func (c *scrubber) discardIfSafe(ctx context.Context, damage error) {
-	s := c.server
-	own, err := s.Status(ctx)
-	if err == nil && health.CanDiscard(own, s.askOthers(ctx, own)) {
-		s.loop.Post(func() { s.node.Fail(fmt.Errorf("verifying the stored data: %w", damage)) })
-	}
-}
-
-// askOthers returns the statuses of the other members. Those that do not respond are nil.
-func (s *Server) askOthers(ctx context.Context, own *kvpb.NodeStatus) []*kvpb.NodeStatus {
-	ctx, cancel := context.WithTimeout(ctx, discardPoll)
-	defer cancel()
-	statuses := make([]*kvpb.NodeStatus, len(own.Members))
-	var asking sync.WaitGroup
-	for i, m := range own.Members {
-		if m.Node != own.Node {
-			asking.Go(func() { statuses[i] = s.askMember(ctx, m, &kvpb.StatusRequest{}) })
+	s.loop.Post(func() {
+		s.node.SetScrub(status)
+		if datadir.IsDamage(err) {
+			s.node.NoteDamage(err)
 		}
-	}
-	asking.Wait()
-	return statuses
+	})
+	return err
 }
 
 // Scrub implements grpcio.Scrubber.

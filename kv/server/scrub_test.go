@@ -14,7 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testsize"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -33,47 +32,17 @@ func withColdData(t *testing.T, nodes int) *smallDisks {
 	return d
 }
 
+func isData(name string) bool {
+	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".log")
+}
+
 func (d *smallDisks) flipBit(id env.NodeID, dir string) {
-	isData := func(name string) bool { return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".log") }
 	require.NotEmpty(d, d.disks[id].FlipBit(d.servers[id].cfg.Dir+"/"+dir, isData, false))
 }
 
 func (d *smallDisks) scrub(id env.NodeID) *kvpb.ScrubStatus {
 	s := d.servers[id]
 	return must((&backend{s.node, s}).Scrub(d.Context()))
-}
-
-func TestColdDamageIsFoundAndRepaired(t *testing.T) {
-	for _, dir := range []string{datadir.EngineDir, datadir.WALDir} {
-		runInVirtualTime(t, dir, func(t *testing.T) {
-			d := withColdData(t, 3)
-			d.flipBit(3, dir)
-			time.Sleep(firstScrubAfter + 2*discardPoll)
-			require.NotZero(t, d.status(1).Scrub.Finished)
-			require.Contains(t, d.status(3).Failure, "verifying the stored data")
-
-			require.NoError(t, d.servers[3].Stop(t.Context()))
-			d.start(3, false)
-			d.withinAMinute("the node has its data again", func() bool { return len(d.status(3).Groups) == 1 && d.caughtUp(3) })
-			require.Empty(t, d.scrub(3).Damage)
-			d.checkKeys()
-		})
-	}
-}
-
-// HEALTH-7.
-func TestTwoDamagedNodesKeepTheirMajority(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		d := withColdData(t, 3)
-		d.flipBit(2, datadir.EngineDir)
-		d.flipBit(3, datadir.WALDir)
-		time.Sleep(firstScrubAfter + 3*discardPoll)
-		for _, id := range []env.NodeID{2, 3} {
-			require.Empty(t, d.status(id).Failure)
-			require.NotNil(t, health.DiskDamaged.Find(d.status(id).Problems))
-		}
-		require.True(t, d.write("client", 1))
-	})
 }
 
 func TestARequestedScrubHasABoundedRate(t *testing.T) {

@@ -98,6 +98,8 @@ type Server struct {
 	// scrubber verifies the files, until endScrub is called.
 	scrubber *scrubber
 	endScrub context.CancelFunc
+	// damaged holds a token when the node has been seen to be damaged.
+	damaged chan struct{}
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time
@@ -126,7 +128,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(),
-		failed: make(chan error, 1), ended: make(chan struct{}),
+		failed: make(chan error, 1), ended: make(chan struct{}), damaged: make(chan struct{}, 1),
 	}
 	for _, step := range []func() error{s.loadCredentials, s.loadEtcdCredentials, s.openPorts, s.openLoop, s.planSpace, s.openData} {
 		if err := step(); err != nil {
@@ -191,7 +193,7 @@ func (s *Server) openData() (err error) {
 			Store: rand.Uint64() | 1, TailBytes: cmp.Or(s.cfg.Tuning.TailBytes, tailBytes),
 			SegmentBytes: s.cfg.Tuning.SegmentBytes, OnRotate: s.space.measureNow,
 		},
-		OpenEngine: s.openEngine, NewNode: s.newNode,
+		OpenEngine: s.openEngine, NewNode: s.newNode, WhyKeep: s.whyKeepAtStart,
 	})
 	if err != nil {
 		return err
@@ -258,6 +260,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
 		Reserve: s.space.reserve, CorrectFree: s.space.quota.correct, OnApply: s.space.applied,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
+		OnDamage:  func(err error) { s.loop.Post(func() { s.engineDamaged(engine, err) }) },
 	})
 	if err != nil {
 		return nil, err
@@ -269,6 +272,13 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 func (s *Server) engineFailed(engine env.Engine, err error) {
 	if s.engine == engine {
 		s.node.Fail(fmt.Errorf("the storage engine failed: %w", err))
+	}
+}
+
+// engineDamaged passes damage that the engine's background work has met to the node, on the loop.
+func (s *Server) engineDamaged(engine env.Engine, err error) {
+	if s.engine == engine {
+		s.node.NoteDamage(err)
 	}
 }
 

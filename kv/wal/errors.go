@@ -18,10 +18,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("the log is damaged: %s at offset %d: %s; this node's replicas must neither vote nor "+
-		"acknowledge any more: a node that starts with it sets its data aside and has its group replace its "+
-		"replicas, for which the other nodes must be a majority",
-		e.File, e.Offset, e.Reason)
+	return fmt.Sprintf("the log is damaged: %s at offset %d: %s", e.File, e.Offset, e.Reason)
 }
 
 // WrongOwnerError means that an intact segment belongs to another node or cluster.
@@ -88,6 +85,9 @@ func compacted(g raft.GroupID, lo, mark uint64) error {
 // failed describes the I/O error that ends the use of a log.
 func failed(op, file string, offset int64, err error) error {
 	var path *fs.PathError
+	if env.IsUnreadable(err) { // Callers must still be able to tell.
+		return fmt.Errorf("wal: at offset %d: %w", offset, err)
+	}
 	if errors.As(err, &path) && path.Path == file {
 		err = path.Err // the message already names the file
 	}

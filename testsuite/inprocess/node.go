@@ -238,7 +238,8 @@ func (p *Process) run() {
 	}()
 	s, err := p.start()
 	if err != nil {
-		if !p.diskFailed.Load() && p.alive.Err() == nil {
+		keepsDamage := errors.Is(err, datadir.ErrKept) && n.IsDamaged()
+		if !p.diskFailed.Load() && !keepsDamage && p.alive.Err() == nil {
 			n.Violate(OracleNodeFailure, "start", "does not start: %v", err)
 		}
 		n.Cluster.Run.Logf("%v does not start: %v", n, err)

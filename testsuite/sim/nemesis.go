@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
 )
 
 // nemesis carries out the plan's faults. It implements plan.Nemesis.
@@ -242,6 +243,23 @@ func (n *nemesis) reviveLate() {
 	}
 }
 
+// repairPause is how often a damaged node asks whether the others can replace its data.
+func (n *nemesis) repairPause() time.Duration { return 3 * n.plan.Settings.ElectionTimeout }
+
+// discardLater restarts a damaged node without its data once it may give that up, as its shell and
+// a service manager do.
+func (n *nemesis) discardLater(m *cluster.Member) {
+	n.world.After(n.repairPause(), func() {
+		switch {
+		case n.cluster.Alive(m.Number) != m || m.Failed() != nil:
+		case !m.Process.Paused() && m.DiscardIfSafe():
+			n.Revive(m.Number)
+		default:
+			n.discardLater(m)
+		}
+	})
+}
+
 // Node implements plan.Nemesis.
 func (n *nemesis) Node(number int) *netsim.Process { return n.cluster.Process(number) }
 
@@ -260,7 +278,10 @@ func (n *nemesis) Revive(number int) {
 	if !p.Alive() {
 		n.failing[number] = false
 		p.Disk().Eject(nil)
-		_ = p.Start() // World.OnBoot checks the outcome
+		// World.OnBoot checks the outcome.
+		if errors.Is(p.Start(), datadir.ErrKept) {
+			n.world.After(n.repairPause(), func() { n.Revive(number) })
+		}
 	}
 }
 
@@ -317,13 +338,14 @@ func (n *nemesis) opened(client, number int) {
 	}
 }
 
-// mayNotBoot reports whether a start may fail, because of a fuse, of a failing or full disk, or of
-// another node's disk.
+// mayNotBoot reports whether a start may fail, because of a fuse, of a failing, full or damaged
+// disk, or of another node's disk.
 func (n *nemesis) mayNotBoot(p *netsim.Process) bool {
 	err := p.BootError()
 	return p.Disk().FuseArmed() || p.Panicked() != nil || netsim.Injected(err) ||
 		errors.Is(err, netsim.ErrCrashed) || errors.Is(err, syscall.ENOSPC) ||
-		errors.Is(err, datadir.ErrOtherNode) || errors.Is(err, datadir.ErrEmpty)
+		errors.Is(err, datadir.ErrOtherNode) || errors.Is(err, datadir.ErrEmpty) ||
+		errors.Is(err, datadir.ErrKept) && n.lostCopy(int(p.ID()))
 }
 
 // lostCopy reports whether a fault damaged or deleted the node's data.

@@ -166,6 +166,7 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 	r.oracle.Damaged = r.nemesis.lostCopy
 	r.oracle.Forced = func(number int) bool { return r.nemesis.forced[number] }
 	r.world.OnBoot = r.booted
+	r.cluster.OnDamage = r.nemesis.discardLater
 	r.addRules(checkers)
 	if imported != nil {
 		r.oracle.Restored()

@@ -48,6 +48,10 @@ func (d *Directory) load(engine env.Reader) (err error) {
 	if d.table, err = ReadTable(engine); d.table != nil {
 		d.encoded = placement.AppendTable(nil, d.table)
 	}
+	if replica.IsDamage(err) { // The driver sends a new table.
+		d.run.ReadFailed(err)
+		return nil
+	}
 	return err
 }
 

@@ -1,6 +1,8 @@
 package control
 
 import (
+	"fmt"
+
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -41,10 +43,12 @@ func (q *recordsRead) ReadDone(index uint64) {
 	if !d.activeIn(q.term) {
 		return
 	}
-	records, err := placement.State{}, q.err
-	if err == nil {
-		records, err = placement.Decode(q.pairs, index)
+	if q.err != nil {
+		d.run.ReadFailed(fmt.Errorf("reading the records of the metadata group: %w", q.err))
+		d.reread(q.term)
+		return
 	}
+	records, err := placement.Decode(q.pairs, index)
 	if err != nil {
 		d.run.Fail(&recordsError{err})
 		return

@@ -121,7 +121,7 @@ func (j *lockJoin) Read(m *machine.Machine) (size int) {
 func (j *lockJoin) ReadDone(uint64) {
 	j.respond(j.resp)
 	if j.err != nil && !errors.Is(j.err, machine.ErrRestoring) {
-		j.Run.Fail(fmt.Errorf("reading the storage engine: %w", j.err))
+		j.Run.ReadFailed(fmt.Errorf("reading the storage engine: %w", j.err))
 	}
 }
 

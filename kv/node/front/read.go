@@ -135,16 +135,24 @@ func (q *request) ReadDone(index uint64) {
 // ReadDropped implements replica.Reader.
 func (q *request) ReadDropped(why replica.Drop) { q.dropped(why) }
 
-// readFailed reports whether the read ended with an error, and if so responds to the request. An
-// error of the engine also stops the node.
+// readFailed reports whether the read ended with an error, and if so responds to the request.
 func (q *request) readFailed() bool {
 	if errors.Is(q.err, machine.ErrRestoring) {
 		q.reject(kvpb.Code_UNAVAILABLE, restoringMessage)
 	} else if q.err != nil {
-		q.reject(kvpb.Code_UNAVAILABLE, fmt.Sprintf("node %d could not read its storage: %v", q.cfg.ID, q.err))
-		q.Run.Fail(fmt.Errorf("reading the storage engine: %w", q.err))
+		q.rejectUnreadable(kvpb.Code_UNAVAILABLE)
 	}
 	return q.err != nil
+}
+
+// rejectUnreadable responds to a request whose read of the engine has failed.
+func (q *request) rejectUnreadable(code kvpb.Code) {
+	r, err := q.replica, q.err
+	q.reject(code, fmt.Sprintf("node %d could not read its storage: %v", q.cfg.ID, err))
+	q.Run.ReadFailed(fmt.Errorf("reading the storage engine: %w", err))
+	if r != nil {
+		r.Membership().NoteUnreadable()
+	}
 }
 
 // pageLimit returns the maximum number of items in the response to a scan.

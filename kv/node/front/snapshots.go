@@ -184,8 +184,12 @@ func (j *scanJob) Done() {
 	q, v := j.request, j.view
 	v.readers--
 	v.lastUsed = q.Host.Now()
+	v.released = v.released || q.err != nil
 	j.snapshots.sweep()
-	if q.readFailed() {
+	if q.err != nil {
+		// The client takes a new snapshot, on the node that takes over the leadership.
+		q.replica = q.Replicas.Replica(v.partition)
+		q.rejectUnreadable(kvpb.Code_SNAPSHOT_GONE)
 		return
 	}
 	pairs := wirePairs(q.pairs)

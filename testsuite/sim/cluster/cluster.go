@@ -56,8 +56,10 @@ type Cluster struct {
 	World *netsim.World
 	// OnLimit is called whenever a node reaches a limit. It may be nil.
 	OnLimit limit.Observer
-	plan    *plan.Plan
-	watcher Watcher
+	// OnDamage is called once for each incarnation that finds damage. It may be nil.
+	OnDamage func(*Member)
+	plan     *plan.Plan
+	watcher  Watcher
 	// traffic is the watcher if it is a TrafficWatcher, and otherwise nil.
 	traffic TrafficWatcher
 	// members are the nodes' current or last incarnations, by number minus 1.
@@ -84,12 +86,15 @@ type Member struct {
 	// WatchSteps counts the jobs that have advanced lagging watches by a part of the log.
 	WatchSteps uint64
 	cluster    *Cluster
+	dir        *datadir.Dir
 	data       *datadir.Data
 	quirks     *quirks
 	outbox     []clientReplies
 	// ticked is set if the current turn had a tick, at tickedAt by the node's clock.
 	ticked   bool
 	tickedAt env.Instant
+	// damaged is set once OnDamage has been called.
+	damaged bool
 }
 
 // New adds the plan's nodes to a world, spare ones last. They are down.

@@ -83,6 +83,10 @@ func (m *Member) Turn() {
 	m.outbox = m.outbox[:0]
 	m.cluster.watcher.AfterTurn(m)
 	m.ticked = false
+	if !m.damaged && m.Damage() != nil && m.cluster.OnDamage != nil {
+		m.damaged = true
+		m.cluster.OnDamage(m)
+	}
 }
 
 // Tick hands a tick to the node.

@@ -41,6 +41,7 @@ func (c *Cluster) boot(number int, h env.Host, disk *netsim.Disk) (env.Program, 
 			SegmentBytes: s.SegmentBytes, TailBytes: min(s.MaxCacheBytes, tailBytes),
 			Store: netsim.Derive(c.plan.Seed, "store", uint64(number), proc.Incarnation()) | 1,
 		},
+		WhyKeep: func() string { return c.whyKeep(number, nil) },
 		OpenEngine: func(path string) (env.Engine, error) {
 			return memory.Open(disk, path, memory.Options{FlushEvery: s.FlushEvery})
 		},
@@ -57,7 +58,7 @@ func (c *Cluster) boot(number int, h env.Host, disk *netsim.Disk) (env.Program, 
 	if err != nil {
 		return nil, errors.Join(err, dir.Close())
 	}
-	m.Node, m.data = data.Node, data
+	m.Node, m.data, m.dir = data.Node, data, dir
 	c.members[number-1] = m
 	delete(c.wiped, number)
 	c.watcher.Recovered(m)

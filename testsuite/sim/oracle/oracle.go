@@ -147,6 +147,9 @@ func (o *Oracle) AfterTurn(m *cluster.Member) {
 		}
 		return
 	}
+	if err := m.Damage(); err != nil && !o.done && !o.MayFail(m.Number) {
+		o.Check(verdict.Violationf(NodeFailure, "stopped", "node %d considers its intact data damaged: %v", m.Number, err).On(0, uint64(m.Number)))
+	}
 	for _, group := range o.toLookAt(m) {
 		rep, g := m.Replica(group), o.group(group)
 		if rep != nil && !o.done {
