@@ -15,19 +15,21 @@ groups:
   - name: holdfast
     rules:
       - alert: HoldfastPartitionUnavailable
-        # If no node knows the state of the cluster, the nodes that miss a leader say so themselves.
+        # If no node knows the state of the cluster, the nodes say so themselves.
         expr: |
           max by (job) (holdfast_partitions{phase="unavailable"}) > 0
           or
           (max by (job) (holdfast_groups_leaderless) > 0 unless on (job) holdfast_partitions)
+          or
+          sum by (job) (holdfast_groups_stuck) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} partitions have no leader"
+          summary: "{{ $labels.job }}: {{ $value }} partitions have no leader, or one that cannot commit"
           runbook: docs/runbooks/majority-lost.md
           description: >-
-            Reads and writes of their keys fail. Restart the nodes that hold their replicas:
-            `holdfast cluster status` names both. A rollout stops until this is over.
+            Writes of their keys fail, and usually reads too. Restart or mend the nodes that hold their
+            replicas: `holdfast cluster status` names both. A rollout stops until this is over.
 
       - alert: HoldfastNoDriver
         expr: group by (job) (up{job=~"holdfast.*"}) unless on (job) holdfast_partitions
@@ -178,8 +180,8 @@ groups:
           summary: "{{ $labels.instance }} is stalled by its {{ $labels.cause }}"
           runbook: docs/runbooks/overload.md
           description: >-
-            The node leads nothing, and cannot stand in for another one. Check its disk. If that does
-            not recover, move its replicas with `holdfast cluster drain ID`.
+            The node leads nothing, and cannot stand in for another one. Check its disk, or the MTU of
+            its network. If that does not recover, move its replicas with `holdfast cluster drain ID`.
 
       - alert: HoldfastNodeOverloaded
         expr: max by (job, instance) (holdfast_node_problem{state="overloaded"}) == 1
@@ -204,6 +206,17 @@ groups:
           description: >-
             Leaders change, or lose their majority, while they write. Look for nodes that restart, slow
             disks and a network that drops packets: holdfast_peer_dropped_messages_total.
+
+      - alert: HoldfastNodeMisconfigured
+        expr: holdfast_node_problem{state="misconfigured"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has an expired certificate, or TLS files that it cannot use"
+          runbook: docs/operate/security.md
+          description: >-
+            Clients cannot connect, or the node still accepts certificates that were revoked.
+            `holdfast cluster status` names the files. The node reads them again without a restart.
 
       - alert: HoldfastCertificateEnds
         expr: (holdfast_certificate_expiry_seconds or holdfast_keyspace_certificate_expiry_seconds) - time() < 30 * 24 * 3600

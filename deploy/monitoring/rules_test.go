@@ -160,6 +160,8 @@ func TestAlertsFireWhenTheyShould(t *testing.T) {
 		{"a slow disk", "holdfast_job_seconds_bucket" + job + `lane="wal",le="0.02"} 0+900x200` + "\nholdfast_job_seconds_bucket" + job + `lane="wal",le="0.04"} 0+900x200`, "HoldfastSlowDisk", 11, 200},
 		{"a node below its reserve", "holdfast_node_problem" + job + `cause="disk",state="full"} 0x99 1x100`, "HoldfastNodeFull", 101, 200},
 		{"a damaged node", "holdfast_node_problem" + job + `cause="disk",state="damaged"} 0x99 1x100`, "HoldfastNodeDamaged", 101, 200},
+		{"a leader that cannot commit", "holdfast_groups_stuck" + job[:len(job)-1] + "} 0x99 1x100", "HoldfastPartitionUnavailable", 101, 200},
+		{"an unreadable revocation list", "holdfast_node_problem" + job + `cause="certificate",state="misconfigured"} 0x99 1x100`, "HoldfastNodeMisconfigured", 105, 200},
 		{"a stalled node", "holdfast_node_problem" + job + `cause="disk",state="stalled"} 0x99 1x100`, "HoldfastNodeStalled", 101, 200},
 		{"an overloaded node", "holdfast_node_problem" + job + `cause="writes",state="overloaded"} 0x99 1x100`, "HoldfastNodeOverloaded", 105, 200},
 		{"unknown outcomes", "holdfast_responses_total" + job + `code="OUTCOME_UNKNOWN"} 0+100x200`, "HoldfastUnknownOutcomes", 6, 200},

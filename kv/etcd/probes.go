@@ -14,7 +14,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
-// probe returns an error unless a linearizable read succeeds, and the node is not stalled.
+const stuckMessage = "the leader of the keyspace cannot commit writes"
+
+// probe returns an error unless a linearizable read succeeds, the leader is not stuck, and the node
+// is not stalled. It does not write, because a cluster that was written to cannot be restored into.
 func (sp *space) probe(ctx context.Context, heedAlarms bool) error {
 	if stall := sp.cfg.Service.Stall(); stall != "" {
 		return status.Error(codes.Unavailable, stall)
@@ -27,6 +30,8 @@ func (sp *space) probe(ctx context.Context, heedAlarms bool) error {
 	switch {
 	case err != nil:
 		return err
+	case r.Stuck:
+		return status.Error(codes.Unavailable, stuckMessage)
 	case r.Summaries[0].Loading:
 		return failureError(etcdpb.Failure_LOADING)
 	case heedAlarms && len(c.alarms(ctx, r.Summaries[0])) > 0:

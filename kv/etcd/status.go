@@ -122,6 +122,9 @@ func (c *call) status(ctx context.Context, _ *etcdpb.Empty) (*etcdpb.StatusRespo
 	} else if c.cfg.IsMember == nil {
 		resp.Leader = c.cfg.Node
 	}
+	if r.Stuck {
+		resp.Errors = append(resp.Errors, stuckMessage)
+	}
 	for _, a := range c.alarms(ctx, summary) {
 		resp.Errors = append(resp.Errors, fmt.Sprintf("memberID:%d alarm:%s", a.MemberID, a.Alarm))
 	}

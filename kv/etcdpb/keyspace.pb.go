@@ -783,7 +783,9 @@ type Reply struct {
 	Summaries []*Summary       `protobuf:"bytes,10,rep,name=summaries,proto3" json:"summaries,omitempty"`
 	// began, for changes and summary, is the revision of the last drop, load or restore, or 0. Those
 	// below feature level 10 do not count.
-	Began         int64 `protobuf:"varint,20,opt,name=began,proto3" json:"began,omitempty"`
+	Began int64 `protobuf:"varint,20,opt,name=began,proto3" json:"began,omitempty"`
+	// stuck, for summary, says that the leader cannot complete writes. It is not part of the state.
+	Stuck         bool `protobuf:"varint,21,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -893,6 +895,13 @@ func (x *Reply) GetBegan() int64 {
 		return x.Began
 	}
 	return 0
+}
+
+func (x *Reply) GetStuck() bool {
+	if x != nil {
+		return x.Stuck
+	}
+	return false
 }
 
 // Summary describes a keyspace.
@@ -1199,7 +1208,7 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\v2\x17.holdfast.etcd.PositionR\x04from\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x03 \x01(\fR\brangeEnd\x12\x17\n" +
-	"\aprev_kv\x18\x04 \x01(\bR\x06prevKv\"\xc7\x03\n" +
+	"\aprev_kv\x18\x04 \x01(\bR\x06prevKv\"\xdd\x03\n" +
 	"\x05Reply\x120\n" +
 	"\afailure\x18\x01 \x01(\x0e2\x16.holdfast.etcd.FailureR\afailure\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1c\n" +
@@ -1212,7 +1221,8 @@ const file_kv_etcdpb_keyspace_proto_rawDesc = "" +
 	"\amembers\x18\t \x03(\v2\x15.holdfast.etcd.MemberR\amembers\x124\n" +
 	"\tsummaries\x18\n" +
 	" \x03(\v2\x16.holdfast.etcd.SummaryR\tsummaries\x12\x14\n" +
-	"\x05began\x18\x14 \x01(\x03R\x05began\"\xf0\x02\n" +
+	"\x05began\x18\x14 \x01(\x03R\x05began\x12\x14\n" +
+	"\x05stuck\x18\x15 \x01(\bR\x05stuck\"\xf0\x02\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1c\n" +

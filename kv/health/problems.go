@@ -10,11 +10,12 @@ import (
 
 // These are the values of kvpb.NodeProblem.State.
 const (
-	Stalled    = "stalled"
-	Slow       = "slow"
-	Overloaded = "overloaded"
-	Full       = "full"
-	Damaged    = "damaged"
+	Stalled       = "stalled"
+	Slow          = "slow"
+	Overloaded    = "overloaded"
+	Full          = "full"
+	Damaged       = "damaged"
+	Misconfigured = "misconfigured"
 )
 
 // Kind is a state together with its cause.
@@ -25,6 +26,8 @@ var (
 	DiskDamaged      = Kind{Damaged, "disk"}
 	DiskStalled      = Kind{Stalled, "disk"}
 	EngineStalled    = Kind{Stalled, "engine"}
+	NetworkStalled   = Kind{Stalled, "network"}
+	BadCertificate   = Kind{Misconfigured, "certificate"}
 	DiskFull         = Kind{Full, "disk"}
 	DiskSlow         = Kind{Slow, "disk"}
 	NetworkSlow      = Kind{Slow, "network"}
@@ -34,7 +37,10 @@ var (
 	TooManyResponses = Kind{Overloaded, "network"}
 
 	// Kinds lists them all.
-	Kinds = []Kind{DiskDamaged, DiskStalled, EngineStalled, DiskFull, DiskSlow, NetworkSlow, TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses}
+	Kinds = []Kind{
+		DiskDamaged, DiskStalled, EngineStalled, NetworkStalled, BadCertificate, DiskFull, DiskSlow, NetworkSlow,
+		TooManyWrites, TooManyReads, TooManyRequests, TooManyResponses,
+	}
 )
 
 // Problem returns a problem of this kind with a formatted message.
@@ -63,6 +69,9 @@ func (m *Monitor) Problems(electionTimeout time.Duration) (problems []*kvpb.Node
 	}
 	if m.engineWait > m.stallAfter {
 		problems = append(problems, EngineStalled.Problem("the storage engine has finished no read or write for %v", m.engineWait.Round(time.Millisecond)))
+	}
+	if m.lossy {
+		problems = append(problems, NetworkStalled.Problem("its large messages do not reach nodes %v, although small ones do: check the MTU of the path", m.lossyPeers()))
 	}
 	latency := m.writeLatency.Round(time.Millisecond)
 	if m.Space.Own() != NoShortage {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfastdb/holdfast/kv/etcdpb"
 )
 
@@ -68,6 +70,16 @@ func CheckName(name string) error {
 func IsRenewal(command []byte) bool {
 	const renewTag = 1<<3 | 2
 	return len(command) > 0 && command[0] == renewTag && len(command) <= 8*MaxRenewals+4
+}
+
+// MarkStuck sets Reply.stuck in the encoded reply to a query, if that asks for the summary.
+func MarkStuck(query, reply []byte) []byte {
+	var q etcdpb.Query
+	if proto.Unmarshal(query, &q) != nil || !q.Summary {
+		return reply
+	}
+	marked, _ := proto.MarshalOptions{}.MarshalAppend(slices.Clip(reply), &etcdpb.Reply{Stuck: true}) // It has no strings.
+	return marked
 }
 
 // Span is the keys k with From <= k < To. If To is nil, it has no end.

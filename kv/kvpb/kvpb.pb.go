@@ -4204,7 +4204,10 @@ type GroupStatus struct {
 	// group, and until the node has read them for the first time.
 	Keyspaces *KeyspaceList `protobuf:"bytes,30,opt,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	// digest is unset unless Cluster.Digest has asked for one since the replica started.
-	Digest        *ReplicaDigest `protobuf:"bytes,31,opt,name=digest,proto3" json:"digest,omitempty"`
+	Digest *ReplicaDigest `protobuf:"bytes,31,opt,name=digest,proto3" json:"digest,omitempty"`
+	// stuck is set on a leader that has completed none of its pending writes for several seconds, or
+	// that damage keeps from applying them. The partition is unavailable although it has a leader.
+	Stuck         bool `protobuf:"varint,32,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4454,6 +4457,13 @@ func (x *GroupStatus) GetDigest() *ReplicaDigest {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *GroupStatus) GetStuck() bool {
+	if x != nil {
+		return x.Stuck
+	}
+	return false
 }
 
 // KeyspaceList describes the keyspaces in one replica of a partition, as of an applied index.
@@ -5458,10 +5468,10 @@ func (x *EtcdPort) GetCertificateExpires() int64 {
 // NodeProblem is a reason why a running node serves slowly, or not at all.
 type NodeProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// state is "stalled", "slow", "overloaded", "full" or "damaged".
+	// state is "stalled", "slow", "overloaded", "full", "damaged" or "misconfigured".
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// cause is "disk", "engine" or "network" for the first two, "writes", "reads", "requests" or
-	// "network" for an overload, and "disk" for the last two.
+	// "network" for an overload, "certificate" for the last, and otherwise "disk".
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// message describes the problem to an operator.
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -8241,7 +8251,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
 	"\aresumed\x18\a \x01(\x04R\aresumed\x12\x1a\n" +
-	"\brepeated\x18\b \x01(\x04R\brepeated\"\x90\b\n" +
+	"\brepeated\x18\b \x01(\x04R\brepeated\"\xa6\b\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -8279,7 +8289,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"restore_id\x18\x1c \x01(\x04R\trestoreId\x122\n" +
 	"\tkey_count\x18\x1d \x01(\v2\x15.holdfast.v1.KeyCountR\bkeyCount\x127\n" +
 	"\tkeyspaces\x18\x1e \x01(\v2\x19.holdfast.v1.KeyspaceListR\tkeyspaces\x122\n" +
-	"\x06digest\x18\x1f \x01(\v2\x1a.holdfast.v1.ReplicaDigestR\x06digest\"R\n" +
+	"\x06digest\x18\x1f \x01(\v2\x1a.holdfast.v1.ReplicaDigestR\x06digest\x12\x14\n" +
+	"\x05stuck\x18  \x01(\bR\x05stuck\"R\n" +
 	"\fKeyspaceList\x12,\n" +
 	"\x03all\x18\x01 \x03(\v2\x1a.holdfast.v1.KeyspaceUsageR\x03all\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"\x8d\x02\n" +

@@ -50,7 +50,7 @@ func (h *healthCheck) turn(now env.Instant) env.Instant {
 		h.replayed = !h.anyReplaying(now)
 		m.SetReplaying(!h.replayed)
 	}
-	if min(m.DiskProbeAt(), m.ProbeAt()) == env.Never {
+	if min(m.DiskProbeAt(), m.ProbeAt(), m.TestAt()) == env.Never {
 		h.nextCheck = now.Add(checkHealthEvery)
 		return env.Never
 	}
@@ -60,11 +60,15 @@ func (h *healthCheck) turn(now env.Instant) env.Instant {
 	if now >= m.ProbeAt() {
 		h.probePeers()
 	}
+	if now >= m.TestAt() {
+		h.testLinks()
+	}
+	next := min(m.ProbeAt(), m.TestAt())
 	if now >= m.DiskProbeAt() {
 		h.commit.probe()
-		return m.ProbeAt()
+		return next
 	}
-	return min(m.DiskProbeAt(), m.ProbeAt())
+	return min(m.DiskProbeAt(), next)
 }
 
 func (h *healthCheck) anyReplaying(now env.Instant) (replaying bool) {
@@ -81,22 +85,37 @@ func (h *healthCheck) touchAll() {
 	}
 }
 
-// probePeers sends a probe to each node that shares a group with this one.
-func (h *healthCheck) probePeers() {
-	probe := h.monitor.NextProbe()
-	done := []env.NodeID{h.id}
+// peers returns the nodes that share a group with this one.
+func (h *healthCheck) peers() (all []env.NodeID) {
 	for r := range h.groups.All() {
 		for _, member := range r.Raft().Configuration().Members {
-			to := env.NodeID(member.Node())
-			if !slices.Contains(done, to) && !h.isRemoved(to) {
-				done = append(done, to)
-				h.send(to, probe)
+			if id := env.NodeID(member.Node()); id != h.id && !slices.Contains(all, id) && !h.isRemoved(id) {
+				all = append(all, id)
 			}
 		}
 	}
-	if h.monitor.Impaired() || slices.ContainsFunc(done, h.monitor.MuchFaster) {
+	return all
+}
+
+// probePeers sends a probe to each peer.
+func (h *healthCheck) probePeers() {
+	probe, peers := h.monitor.NextProbe(), h.peers()
+	for _, to := range peers {
+		h.send(to, probe)
+	}
+	if h.monitor.Impaired() || slices.ContainsFunc(peers, h.monitor.MuchFaster) {
 		h.touchAll()
 	}
+}
+
+// testLinks sends both link tests to each peer. The large one must not wait behind log entries,
+// which may merely be slow, or block heartbeats if it is lost.
+func (h *healthCheck) testLinks() {
+	for _, to := range h.peers() {
+		h.host.Send(to, env.ChannelSnapshot, envelope.AppendLinkTest(nil, health.LinkTest{Large: true}))
+		h.host.Send(to, env.ChannelControl, envelope.AppendLinkTest(nil, health.LinkTest{}))
+	}
+	h.monitor.TestsSent()
 }
 
 func (h *healthCheck) receive(now env.Instant, from env.NodeID, payload []byte) bool {
@@ -104,13 +123,18 @@ func (h *healthCheck) receive(now env.Instant, from env.NodeID, payload []byte) 
 	if err != nil {
 		return false
 	}
-	if m.Kind == envelope.KindSyncTime {
+	switch {
+	case m.Kind == envelope.KindSyncTime:
 		h.monitor.ReceiveSyncTime(from, m.SyncTime)
-		return true
-	}
-	response := h.monitor.Receive(now, from, m.Probe)
-	if !m.Probe.Response {
-		h.send(from, response)
+	case m.Kind == envelope.KindProbe:
+		if response := h.monitor.Receive(now, from, m.Probe); !m.Probe.Response {
+			h.send(from, response)
+		}
+	case m.LinkTest.Response:
+		h.monitor.ReceiveTest(now, from, m.LinkTest.Large)
+	default:
+		m.LinkTest.Response = true
+		h.host.Send(from, env.ChannelControl, envelope.AppendLinkTest(nil, m.LinkTest))
 	}
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/front"
@@ -33,15 +34,20 @@ func (n *Node) Status() *kvpb.NodeStatus {
 		s.GroupCount = uint32(t.Cluster.Partitions) + 1
 	}
 	for r := range n.Replicas() {
-		s.Groups = append(s.Groups, groupStatus(r))
+		s.Groups = append(s.Groups, groupStatus(n.host.Now(), r))
 	}
 	return s
 }
 
-// Problems returns the reasons why the node is damaged, stalled, full, slow or overloaded.
+// Problems returns the reasons why the node is damaged, misconfigured, stalled, full,
+// slow or overloaded.
 func (n *Node) Problems() []*kvpb.NodeProblem {
-	return slices.Concat(health.DamageProblems(n.Damage(), n.keptBecause, n.scrub), n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems())
+	return slices.Concat(health.DamageProblems(n.Damage(), n.keptBecause, n.scrub), n.shellProblems,
+		n.health.monitor.Problems(n.cfg.ElectionTimeout), n.front.Problems())
 }
+
+// SetShellProblems replaces the problems that only the shell can see.
+func (n *Node) SetShellProblems(problems []*kvpb.NodeProblem) { n.shellProblems = problems }
 
 // Counters count events since the node started.
 type Counters struct {
@@ -62,7 +68,7 @@ func (n *Node) countElection(g *group) {
 	n.control.Agent.NewTerm(g.replica)
 }
 
-func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
+func groupStatus(now env.Instant, r *replica.Replica) *kvpb.GroupStatus {
 	core := r.Raft()
 	st := core.Status()
 	config := core.Configuration()
@@ -74,6 +80,7 @@ func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 		TransferringTo: core.Transferring().Node(), SnapIndex: core.FirstIndex() - 1, First: core.FirstIndex(),
 		LogBytes: uint64(r.Compactor().LogBytes()), Lease: st.Lease, Removed: st.Removed, Replica: uint64(r.ID()), Generation: config.Generation,
 	}
+	g.Stuck = r.Stuck(now)
 	g.RestoreId, g.Restoring = r.Restore()
 	if d := r.Digester().Digest(); d.Index != 0 {
 		g.Digest = &kvpb.ReplicaDigest{Index: d.Index, Done: d.Done, Records: d.Records, Sum: d.Sum}

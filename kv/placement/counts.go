@@ -45,7 +45,8 @@ func NoCounts() Counts {
 }
 
 // Counts returns the current numbers. Unlike in Progress, a group counts as unavailable as soon as
-// a few consecutive reports name no leader, because here the only consequence is a warning.
+// a few consecutive reports name no leader or a stuck one, because here the only consequence is a
+// warning.
 func (d *Driver) Counts(now env.Instant, s *State) Counts {
 	c, p := NoCounts(), d.Progress(now, s)
 	for i := range p.Groups {
@@ -71,11 +72,14 @@ func (d *Driver) Counts(now env.Instant, s *State) Counts {
 	return c
 }
 
-// lacksLeader reports whether no leader of the group has reported for the period after which a node
-// counts as silent.
+// lacksLeader reports whether the group's leader is stuck, or none has reported for the period after
+// which a node counts as silent.
 func (d *Driver) lacksLeader(now env.Instant, group uint64) bool {
 	since := d.began
 	if v := d.views[group]; v != nil {
+		if v.stuck() {
+			return true
+		}
 		since = max(since, v.heard)
 	}
 	return now.Sub(since) >= suspectAfter*d.cfg.ReportEvery

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -28,6 +29,9 @@ type view struct {
 	// busy the group is.
 	mark, due uint64
 	markAt    env.Instant
+	// waitingSince is the first of the successive reports in which the leader had entries to apply,
+	// and this applied index. It is env.Never if the last report had none.
+	waitingSince env.Instant
 
 	settledConfig settledConfig
 }
@@ -90,12 +94,23 @@ func (v *view) update(now env.Instant, interval time.Duration, r *Report, x *Rep
 	} else if now.Sub(v.markAt) >= interval {
 		v.mark, v.due, v.markAt = x.Index, v.mark, now
 	}
+	waiting := slices.ContainsFunc(x.Members, func(m MemberReport) bool { return m.Replica == x.Replica && m.Match > x.Index })
+	if !waiting {
+		v.waitingSince = env.Never
+	} else if x.Term > v.term || x.Index > v.index || v.waitingSince == env.Never {
+		v.waitingSince = now
+	}
 	v.node, v.store, v.replica, v.term, v.index = r.Node, r.Store, x.Replica, x.Term, x.Index
 	v.leading, v.heard = true, now
 	v.epoch, v.settled, v.bytes, v.members = x.Epoch, x.Settled, x.Bytes, x.Members
 	if x.Settled {
 		v.settledConfig = settledConfig{known: true, term: x.Term, index: x.Index, generation: x.Generation, members: x.Members}
 	}
+}
+
+// stuck reports whether the leader's reports show that it completes no write (HEALTH-9).
+func (v *view) stuck() bool {
+	return v.leading && v.waitingSince != env.Never && v.heard.Sub(v.waitingSince) >= health.StuckAfter
 }
 
 // behind reports whether a voter is inactive, or lacks entries that it should have by now.

@@ -65,6 +65,7 @@ type Replica struct {
 	applyDelay applyDelay
 	replay     replay
 	freshness  freshness
+	stuck      stuckWatch
 	barrier    Barrier
 	pinned     PinnedReads
 	lockWait   lockWaiters
@@ -306,7 +307,8 @@ func (r *Replica) Turn(now env.Instant) {
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
-	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead())
+	r.watchProgress(now)
+	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead() || now < r.stuck.yieldUntil)
 	r.raft.SetWriteLatency(r.health.QuorumWriteLatency(now, r.voterNodes))
 }
 

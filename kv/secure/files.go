@@ -39,6 +39,10 @@ const (
 // ReadFile reads a file with certificates or keys. It rejects large files, and anything but a
 // regular file: a pipe or a device might never end, and could not be reloaded.
 func ReadFile(path string) ([]byte, error) {
+	return readLimited(path, maxFileBytes, "certificates or a key")
+}
+
+func readLimited(path string, limit int, contents string) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -51,12 +55,12 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(data) > maxFileBytes {
-		return nil, fmt.Errorf("%s is larger than %d MiB, which is too large for certificates or a key: check that it is the right file", path, maxFileBytes>>20)
+	if len(data) > limit {
+		return nil, fmt.Errorf("%s is larger than %d MiB, which is too large for %s: check that it is the right file", path, limit>>20, contents)
 	}
 	return data, nil
 }

@@ -24,16 +24,15 @@ var errUnrelated = errors.New("they belong to an unrelated CA, which the other n
 
 // reloader is the state of reloading the files (SEC-3).
 type reloader struct {
-	// lock is held during a reload, which may sleep. It guards the next three fields.
+	// lock is held during a reload, which may sleep. It guards the next two fields.
 	lock chan struct{}
 	// seen are the files that were read last, whether or not they are in use.
 	seen files
-	// failure is why the files on disk are not in use. Each reason is logged once.
-	failure string
 	// unrelated holds the files on disk if errUnrelated is all that is wrong with them.
 	unrelated *loaded
 
-	failed atomic.Bool
+	// failure is why the files on disk are not in use, or nil. Each reason is logged once.
+	failure atomic.Pointer[string]
 	// early is the time of the last refreshEarly.
 	early atomic.Pointer[time.Time]
 }
@@ -59,7 +58,15 @@ func (c *Credentials) refreshEarly() {
 }
 
 // ReloadFailed reports whether the files on disk were rejected, so that older ones are in use.
-func (c *Credentials) ReloadFailed() bool { return c.reloader.failed.Load() }
+func (c *Credentials) ReloadFailed() bool { return c.ReloadFailure() != "" }
+
+// ReloadFailure returns why the files on disk were rejected, or "".
+func (c *Credentials) ReloadFailure() string {
+	if why := c.reloader.failure.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
 
 // reload uses the files on disk if they are acceptable. Rejected files are tried again each time,
 // because a certificate may become valid. The caller holds the lock.
@@ -148,13 +155,11 @@ func related(current, next *loaded, now time.Time) bool {
 
 // report records whether the files on disk are acceptable.
 func (c *Credentials) report(err error) {
-	r := &c.reloader
-	r.failed.Store(err != nil)
 	switch {
 	case err == nil:
-		r.failure = ""
-	case err.Error() != r.failure:
-		r.failure = err.Error()
+		c.reloader.failure.Store(nil)
+	case err.Error() != c.ReloadFailure():
+		c.reloader.failure.Store(new(err.Error()))
 		c.log.Error("the new files in the TLS directory cannot be used; the previous ones stay in use", "directory", c.dir, "error", err)
 	}
 }

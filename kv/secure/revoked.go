@@ -13,6 +13,9 @@ import (
 // --client-crl-file.
 const revocationFile = "ca.crl"
 
+// maxRevocationBytes has room for about a million entries.
+const maxRevocationBytes = 64 << 20
+
 // readRevocations returns the contents of revocationFile, or "" if there is none.
 func readRevocations(dir string) (string, error) {
 	path := filepath.Join(dir, revocationFile)
@@ -20,7 +23,7 @@ func readRevocations(dir string) (string, error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
-	data, err := ReadFile(path)
+	data, err := readLimited(path, maxRevocationBytes, "a list of revoked certificates")
 	if err == nil && len(data) == 0 {
 		err = fmt.Errorf("%s is empty: remove it if no certificate is revoked", path)
 	}

@@ -14,7 +14,7 @@ import (
 
 var (
 	partitionsDesc = prometheus.NewDesc("holdfast_partitions",
-		"Partitions of the cluster by phase, including the metadata group. An unavailable partition has no leader. Reported only by the node that drives the placement.", []string{"phase"}, nil)
+		"Partitions of the cluster by phase, including the metadata group. An unavailable partition has no leader, or one that cannot commit. Reported only by the node that drives the placement.", []string{"phase"}, nil)
 	nodesDesc = prometheus.NewDesc("holdfast_nodes",
 		"Nodes of the cluster by state. A silent node has not been heard from for a few seconds. Reported only by the node that drives the placement.", []string{"state"}, nil)
 	copiesDesc = prometheus.NewDesc("holdfast_rebalance_replicas_left",

@@ -225,6 +225,7 @@ var (
 	maxLevelDesc   = prometheus.NewDesc("holdfast_feature_level_supported", "Highest feature level that this node supports.", nil, nil)
 
 	ledDesc       = prometheus.NewDesc("holdfast_groups_led", "Partitions that this node leads, including the metadata group.", nil, nil)
+	stuckDesc     = prometheus.NewDesc("holdfast_groups_stuck", "Partitions led by this node in which no write has completed for several seconds, although some are pending.", nil, nil)
 	restoringDesc = prometheus.NewDesc("holdfast_groups_restoring", "Partitions led by this node that reject clients because a restore has not finished.", nil, nil)
 	// A follower here is one node, with its replicas of all groups led by this node.
 	unreachableDesc = prometheus.NewDesc("holdfast_follower_unreachable_replicas",
@@ -248,7 +249,7 @@ type followerCollector struct {
 
 // Describe implements prometheus.Collector.
 func (c *followerCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{ledDesc, heldDesc, leaderlessDesc, levelDesc, maxLevelDesc, unreachableDesc, lagDesc, restoringDesc} {
+	for _, d := range []*prometheus.Desc{ledDesc, heldDesc, leaderlessDesc, levelDesc, maxLevelDesc, unreachableDesc, lagDesc, restoringDesc, stuckDesc} {
 		ch <- d
 	}
 }
@@ -261,7 +262,8 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	led, leaderless, restoring, unreachable, lag := 0, 0, 0, map[uint64]int{}, map[uint64]uint64{}
+	var led, leaderless, restoring, stuck int
+	unreachable, lag := map[uint64]int{}, map[uint64]uint64{}
 	for _, g := range s.Groups {
 		if g.LeaderNode == 0 {
 			leaderless++
@@ -273,6 +275,9 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 		if g.Restoring {
 			restoring++
 		}
+		if g.Stuck {
+			stuck++
+		}
 		for _, p := range g.Peers {
 			if p.SinceHeardMs >= reachableWithinMs {
 				unreachable[p.Node]++
@@ -282,7 +287,7 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for d, value := range map[*prometheus.Desc]int{
 		ledDesc: led, heldDesc: len(s.Groups), leaderlessDesc: leaderless, levelDesc: int(s.Level), maxLevelDesc: int(s.MaxLevel),
-		restoringDesc: restoring,
+		restoringDesc: restoring, stuckDesc: stuck,
 	} {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value))
 	}

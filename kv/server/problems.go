@@ -45,6 +45,7 @@ func (w *problemWatch) poll() {
 	if s.node.Damage() != nil {
 		sleep.Wake(s.damaged)
 	}
+	s.node.SetShellProblems(s.certificateProblems())
 	problems := s.node.Problems()
 	stall := ""
 	for _, kind := range health.Kinds {
@@ -73,7 +74,7 @@ func (w *problemWatch) log(kind health.Kind, p *kvpb.NodeProblem) {
 
 var (
 	problemDesc = prometheus.NewDesc("holdfast_node_problem",
-		"1 while this node is damaged, stalled, full, slow or overloaded for this cause, and otherwise 0.", []string{"state", "cause"}, nil)
+		"1 while this node is damaged, misconfigured, stalled, full, slow or overloaded for this cause, and otherwise 0.", []string{"state", "cause"}, nil)
 	shedDesc = prometheus.NewDesc("holdfast_requests_shed_total",
 		"Requests that were rejected because they had waited too long for their turn.", nil, nil)
 	retriesDesc = prometheus.NewDesc("holdfast_request_retries_total",

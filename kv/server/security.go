@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/node/control"
@@ -181,6 +183,26 @@ func (s *Server) refreshCredentials(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// certificateProblems returns why the node or one of its keyspaces rejects clients that it should
+// accept, or may accept those that it should reject.
+func (s *Server) certificateProblems() (problems []*kvpb.NodeProblem) {
+	check := func(own *dial.Secure, where string) {
+		if err := own.Credentials.Validity().Check(time.Now()); err != nil {
+			problems = append(problems, health.BadCertificate.Problem("nobody accepts the certificate in %s: %v", where, err))
+		}
+		if why := own.Credentials.ReloadFailure(); why != "" {
+			problems = append(problems, health.BadCertificate.Problem("it still uses earlier files than those in %s: %s", where, validUTF8(why)))
+		}
+	}
+	if s.secure != nil {
+		check(s.secure, "--tls-dir")
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.etcdSecure)) {
+		check(s.etcdSecure[name], "--etcd-tls-dir of keyspace "+name)
+	}
+	return problems
 }
 
 // describeSecurity adds the node's security settings to a status.

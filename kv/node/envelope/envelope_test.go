@@ -153,6 +153,8 @@ func reencode(d *Message) []byte {
 		return AppendRoom(nil, d.Room)
 	case d.Kind == KindDigest:
 		return AppendDigestOrder(nil, d.Digest)
+	case d.Kind == KindLinkTest:
+		return AppendLinkTest(nil, d.LinkTest)
 	case d.Kind == KindSyncTime:
 		return AppendSyncTime(nil, d.SyncTime)
 	case d.Kind == KindProbe:

@@ -193,9 +193,14 @@ func (r *keyspaceRead) run() readWork {
 
 // finish implements longRead.
 func (r *keyspaceRead) finish() {
-	if !r.readFailed() {
-		r.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: r.index, Results: []*kvpb.OpResult{{Value: r.answer.Reply}}})
+	if r.readFailed() {
+		return
 	}
+	reply := r.answer.Reply
+	if r.replica.Stuck(r.Host.Now()) {
+		reply = keyspace.MarkStuck(r.part.Request, reply)
+	}
+	r.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: r.index, Results: []*kvpb.OpResult{{Value: reply}}})
 }
 
 // release implements longRead.

@@ -48,7 +48,7 @@ type condition struct {
 	Cluster string          `json:"cluster,omitempty"`
 	// Problems lists what to fix, most severe first.
 	Problems []string `json:"problems"`
-	// Warnings are those about keyspaces. They do not change the outcome.
+	// Warnings are those about keyspaces and certificates. They do not change the outcome.
 	Warnings []string `json:"warnings,omitempty"`
 	// summary describes a cluster without problems.
 	summary string
@@ -72,6 +72,7 @@ func (s showCommands) check(ctx context.Context) condition {
 		c.unsharded(ctx, reports)
 	}
 	c.Warnings = append(c.Warnings, nodestatus.OpenPortWarnings(reports, nodestatus.GuardedKeyspaces(reports)...)...)
+	c.Warnings = append(c.Warnings, nodestatus.CertificateWarnings(reports, time.Now())...)
 	if len(c.Problems) > 0 {
 		c.Outcome = verdict.Violated
 	}

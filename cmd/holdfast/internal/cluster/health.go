@@ -84,10 +84,14 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 			}
 			unreachable[l.Node] = unreachable[l.Node] || l.Silent
 		}
-		if leader, _ := nodestatus.Leader(reports, g.Group); leader != nil {
+		leader, led := nodestatus.Leader(reports, g.Group)
+		if leader != nil {
 			g.Leader = leader.Node
 		} else {
 			g.leaderless(reports)
+		}
+		if led.GetStuck() {
+			g.Phase = placement.PhaseUnavailable.String()
 		}
 		slices.Sort(g.Behind)
 		if len(g.Behind) > 0 && g.Phase == phaseOK {

@@ -103,6 +103,9 @@ func members(reports []nodestatus.Report) (*Members, error) {
 			"a majority of the voters must be up and connected; `holdfast status` shows each node")
 	}
 	m := describe(leader, alive)
+	if group(leader).GetStuck() {
+		m.Problems = append(m.Problems, "no write succeeds: "+stuckReason)
+	}
 	m.Problems = append(m.Problems, texts(stalledOrOverloaded(reports))...)
 	if restoring(reports) {
 		m.Problems = append(m.Problems, unfinishedRestore)

@@ -36,7 +36,13 @@ func (p Problem) Fix(sharded bool) string {
 		return "send fewer requests, or add a node with `holdfast server --join`"
 	}
 	if p.State == health.Damaged {
-		return "take a backup, check its disk, and bring the other nodes into service: it then stops, and its next start replaces its data"
+		return "take a backup, and check its disk; once the other nodes are sound it stops, and its next start replaces its data"
+	}
+	if p.State == health.Misconfigured {
+		return "correct or renew the files, which the node reads without a restart; `holdfast certs show DIR` examines those in --tls-dir"
+	}
+	if p.State == health.Stalled && p.Cause == health.NetworkStalled.Cause {
+		return "give it the same MTU as the path to the other nodes, or let ICMP pass; `ping -M do -s SIZE` finds the largest packet"
 	}
 	if p.State == health.Full {
 		return "enlarge its disk or quota, remove other files from it (`df -i` shows whether it lacks inodes), or add a node with " +

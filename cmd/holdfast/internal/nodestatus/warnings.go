@@ -36,9 +36,6 @@ func Warnings(reports []Report, now time.Time) []string {
 		if s.Optional {
 			optional = append(optional, id)
 		}
-		if w := CertificateWarning(r.Status, now); w != "" {
-			out = append(out, w)
-		}
 	}
 	if len(optional) > 0 {
 		out = append([]string{"also open to clients without TLS: node " + strings.Join(optional, ", ") +
@@ -46,6 +43,16 @@ func Warnings(reports []Report, now time.Time) []string {
 	} else if len(exposed) > 0 {
 		out = append([]string{"OPEN TO EVERYBODY who reaches node " + strings.Join(exposed, ", ") +
 			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is intended"}, out...)
+	}
+	return append(out, CertificateWarnings(reports, now)...)
+}
+
+// CertificateWarnings returns the warnings about the certificates of nodes and keyspaces.
+func CertificateWarnings(reports []Report, now time.Time) (out []string) {
+	for _, r := range reports {
+		if w := CertificateWarning(r.Status, now); w != "" {
+			out = append(out, w)
+		}
 	}
 	return append(out, keyspaceWarnings(reports, now)...)
 }
