@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
 
 	"github.com/goreleaser/nfpm/v2/files"
 )
@@ -91,29 +89,17 @@ func readSources(root string, sources []source) ([]file, error) {
 // docDir is where the packages install documentation.
 const docDir = "/usr/share/doc/holdfast"
 
-// manualSources returns the pages and pictures of the manual. They keep their paths, so that the
-// links between them work, and so do the paths that messages and alerts name.
-func manualSources(root string) ([]source, error) {
-	var list []source
-	err := fs.WalkDir(os.DirFS(root), "docs", func(name string, _ fs.DirEntry, err error) error {
-		if slices.Contains([]string{".md", ".png", ".svg"}, path.Ext(name)) {
-			list = append(list, source{name, everywhere(name, path.Join(docDir, name))})
-		}
-		return err
-	})
-	return list, err
-}
-
 // sharedFiles returns the files that are the same for all platforms.
 func (b *builder) sharedFiles() ([]file, error) {
-	manual, err := manualSources(b.root)
+	manual, err := b.manual()
 	if err != nil {
 		return nil, err
 	}
-	list, err := readSources(b.root, slices.Concat(sharedSources, manual))
+	list, err := readSources(b.root, sharedSources)
 	if err != nil {
 		return nil, err
 	}
+	list = append(list, manual...)
 	for _, c := range completions {
 		script, err := b.generate("completion", c.shell)
 		if err != nil {

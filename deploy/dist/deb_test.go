@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -117,6 +118,18 @@ func checkDocumentation(t *testing.T, root string) {
 	for _, name := range []string{"docs/start/install.md", "docs/runbooks/disk-full.md", "docs/img/cluster.svg"} {
 		require.FileExists(t, filepath.Join(root, docDir, name))
 	}
+	require.Contains(t, readFile(t, root+docDir+"/deploy/monitoring/rules.yml"), "alert: HoldfastNodeDown")
+	pages, err := filepath.Glob(root + docDir + "/docs/*/*.md")
+	require.NoError(t, err)
+	links := 0
+	for _, page := range append(pages, root+docDir+"/docs/README.md") {
+		for _, link := range relativeLink.FindAllStringSubmatch(readFile(t, page), -1) {
+			_, err := os.Stat(filepath.Join(filepath.Dir(page), link[1]))
+			require.NoError(t, err, page)
+			links++
+		}
+	}
+	require.Greater(t, links, 500)
 	notices := readFile(t, root+"/usr/share/doc/holdfast/THIRD_PARTY_LICENSES")
 	require.Regexp(t, `=== Go =+\n\nCopyright`, notices)
 	require.Regexp(t, `=== github.com/cockroachdb/pebble/v2 \S+ =+\n\nCopyright`, notices)

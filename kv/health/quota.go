@@ -12,8 +12,14 @@ type Quota struct {
 	room, reported uint64
 }
 
-// ProbedQuota judges a probe that could write room of the wanted bytes.
-func ProbedQuota(room, wanted, reported uint64) Quota {
+// Probed returns the quota after a probe that could write room of the wanted bytes.
+//
+// A probe never lowers the room below a known quota, which Writable does by itself. It may have met
+// the file of the previous probe, since btrfs takes many seconds to release a deleted file.
+func (q Quota) Probed(room, wanted, reported uint64) Quota {
+	if q.Found && room < min(wanted, q.Writable(reported)) {
+		return q
+	}
 	// A disk that is simply full needs no probes. File systems need some space for themselves.
 	found := room < wanted && reported > room+room/8+probeSlack
 	return Quota{Found: found, room: room, reported: reported}

@@ -174,8 +174,8 @@ func copyError(id env.NodeID, address, newest string, inUse bool) error {
 	if newest != "" && newest != address {
 		where = " (at " + newest + ")"
 	}
-	return fmt.Errorf("node %d at %s has an old copy of its data, which lacks acknowledged writes: restore its newest data%s, "+
-		"or start it with an empty directory and --rejoin", id, address, where)
+	return fmt.Errorf("node %d at %s has an old copy of its data, which lacks acknowledged writes: restore its newest data%s. "+
+		"If that is lost, keep the copy and follow docs/runbooks/old-copies.md, since other nodes may have old copies too", id, address, where)
 }
 
 // supersedeEarlierRuns interrupts the streams of a process if this node has dialed its address, and

@@ -215,7 +215,7 @@ func TestOldDiskIsRefused(t *testing.T) {
 	a = startProcess(t, a.fs, 11, quick(1, addr), addr[1])
 	b = startProcess(t, old, 12, quick(2, addr), addr[2])
 	for _, s := range []*process{a, b} {
-		eventually(t, func() bool { return strings.Contains(s.log.String(), "an empty directory and --rejoin") })
+		eventually(t, func() bool { return strings.Contains(s.log.String(), "keep the copy") })
 		require.False(t, s.connectedTo(1) || s.connectedTo(2))
 	}
 	b.stop()

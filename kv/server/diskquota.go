@@ -56,8 +56,8 @@ func (q *hiddenQuota) record(room, wanted, reported uint64) (changed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	before := q.probed
-	q.probed = health.ProbedQuota(room, wanted, reported)
-	q.last = room
+	q.probed = q.probed.Probed(room, wanted, reported)
+	q.last = q.probed.Writable(reported)
 	return q.probed.Found != before.Found
 }
 

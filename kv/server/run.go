@@ -27,6 +27,13 @@ func (s *Server) beginRun() {
 	if err != nil {
 		s.log.Warn("cannot read the saved runs of the peers", "dir", dir, "error", err)
 	}
+	if moved {
+		// In a copy, the saved addresses are those of the original. They must not return with the next
+		// start, which no longer counts as a move.
+		for i := range known {
+			known[i].Address = cmp.Or(s.cfg.Members[known[i].Node], known[i].Address)
+		}
+	}
 	s.peers.SetPeerRuns(known)
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -23,6 +24,12 @@ import (
 // its data.
 func TestCopiedClusterStaysApart(t *testing.T) {
 	t.Parallel()
+	for _, lonely := range []bool{false, true} {
+		t.Run(fmt.Sprint("first run without peers=", lonely), func(t *testing.T) { testCopiedClusterStaysApart(t, lonely) })
+	}
+}
+
+func testCopiedClusterStaysApart(t *testing.T, lonely bool) {
 	original, copied := startCluster(t, 3, nil), newCluster(t, 3)
 	original.put(1, "k", "before")
 	for id := range original.members {
@@ -32,6 +39,10 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 	require.NoError(t, os.CopyFS(copied.dir, os.DirFS(original.dir)))
 	for id := range original.members {
 		original.start(id, false)
+	}
+	if lonely {
+		copied.start(1, false)
+		copied.stop(1)
 	}
 	for range 2 { // In its second run, a node of the copy no longer has a new address.
 		copied.start(1, false) // The first time, the nodes of the original may not have met yet.

@@ -95,14 +95,14 @@ func (s *survey) verdict() verdict.Verdict {
 // These texts say what the node does about the damage when it next starts.
 const (
 	setsAside = "the next start moves the log and the engine to a directory damaged-N, and restores the replicas from the other nodes, " +
-		"which must be a majority"
-	setsAsideWhenRead = "the next start, or the one after the node has read the damage and stopped, moves the log and the engine to a directory damaged-N, " +
-		"and restores the replicas from the other nodes, which must be a majority"
+		"if those are a sound majority"
+	setsAsideWhenRead = "the node finds this soon after its start, and stops once the other nodes are a sound majority; its next start then moves " +
+		"the log and the engine to a directory damaged-N, and restores the replicas from them"
 	refuses = "the next start rejects the directory"
 	// Without IDENTITY the owner of the data is unknown.
 	refusesIdentity = refuses + ": restore IDENTITY from a backup of this directory; or move the directory away and start the node with an empty one " +
 		"and --rejoin, which requires a majority of the other nodes"
-	byHand = "move the log and the engine away and start with --rejoin: see docs/runbooks/damaged-data.md"
+	byHand = "if the other nodes are a sound majority, move the log and the engine away and start with --rejoin: see docs/runbooks/damaged-data.md"
 )
 
 // damage records a violation of one of the oracles below; next says what the next start does about

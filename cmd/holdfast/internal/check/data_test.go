@@ -332,7 +332,7 @@ func TestDamagedRecordIsFound(t *testing.T) {
 	require.Equal(t, exit.Violation, code, out)
 	require.Equal(t, []string{"records-intact/damaged"}, oraclesOf(t, dir))
 	require.Contains(t, out, "partition 1 in "+filepath.Join(dir, "engine")+": ")
-	require.Contains(t, out, "but not every start does: move the log and the engine away")
+	require.Contains(t, out, "only if it reads the record; otherwise, "+byHand)
 }
 
 // A state of another replica of the node is no damage: the next start begins with an empty one.

@@ -172,7 +172,7 @@ func groupName(g raft.GroupID) string {
 // checkReport records the findings about one group.
 func (s *survey) checkReport(r *machine.GroupReport) {
 	for _, problem := range r.Problems {
-		s.damage(oracleRecords, "damaged", "a start that reads the record moves the log and the engine away, but not every start does: "+byHand,
+		s.damage(oracleRecords, "damaged", "the node repairs this only if it reads the record; otherwise, "+byHand,
 			"%s in %s: %s", groupName(r.Group), s.engineDir(), problem)
 	}
 	if r.Omitted > 0 {

@@ -203,6 +203,7 @@ func TestExitCodes(t *testing.T) {
 		{"server --data x", nil, exit.Usage, "--id is missing"},
 		{"server --id 1 --data x --peers 1=a", nil, exit.Usage, "HOST:PORT"},
 		{"server --id 2 --data x --peers 1=a:1", nil, exit.Usage, "node 2 is not in --peers"},
+		{"server --id 1 --data x --peers 1=a:1 --tls-dir not-there-yet", nil, exit.Failure, "has no file ca.crt"},
 		{"dev --nodes 0", nil, exit.Usage, "--nodes must be 1 to 9, got 0"},
 		{"config show nothing", nil, exit.Usage, `no command "nothing"`},
 		{"check history", nil, exit.Usage, "requires 1 argument, got 0"},

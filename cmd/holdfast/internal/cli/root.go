@@ -232,6 +232,9 @@ func useCertificate(c *cobra.Command) error {
 	token, _ := flags.GetString(connect.TokenFlag)   // only clients have it
 	ctx, err := connect.WithTLS(c.Context(), dir, token, optional)
 	c.SetContext(ctx)
+	if err != nil && commandName(c) == "server" {
+		return serve.Retryable(err, "put the files there, and start the node again; `holdfast certs create` creates certificates")
+	}
 	return err
 }
 

@@ -90,7 +90,7 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 		} else {
 			g.leaderless(reports)
 		}
-		if led.GetStuck() {
+		if g.Stuck = led.GetStuck(); g.Stuck {
 			g.Phase = placement.PhaseUnavailable.String()
 		}
 		slices.Sort(g.Behind)

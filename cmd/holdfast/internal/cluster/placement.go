@@ -76,6 +76,8 @@ type PlacedGroup struct {
 	BytesTotal uint64 `json:"bytes_total,omitempty"`
 	// Copies is the number of replicas to create.
 	Copies uint32 `json:"copies_left,omitempty"`
+	// Stuck is set if the group is unavailable although it has a leader.
+	Stuck bool `json:"stuck,omitempty"`
 }
 
 // placementOf converts a response for printing.

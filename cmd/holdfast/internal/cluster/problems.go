@@ -32,7 +32,7 @@ func texts(problems []Problem) []string {
 func (p *Placement) problems() []Problem {
 	var out []Problem
 	add := func(phase placement.Phase, format, fix string) {
-		groups := p.groupNames(func(g *PlacedGroup) bool { return g.Phase == phase.String() && !p.growing(g) && !g.stuck() })
+		groups := p.groupNames(func(g *PlacedGroup) bool { return g.Phase == phase.String() && !p.growing(g) && !g.Stuck })
 		if groups != "" && p.known() {
 			out = append(out, Problem{fmt.Sprintf(format, groups), fix})
 		}
@@ -45,7 +45,7 @@ func (p *Placement) problems() []Problem {
 	}
 	add(placement.PhaseUnavailable, "no leader for %s: restart the nodes that hold its replicas",
 		"`holdfast cluster partitions` shows these nodes; if most of them are permanently lost, use `holdfast recover`")
-	if groups := p.groupNames((*PlacedGroup).stuck); groups != "" {
+	if groups := p.groupNames(func(g *PlacedGroup) bool { return g.Stuck }); groups != "" {
 		out = append(out, Problem{"no write succeeds in " + groups + ": " + stuckReason, "solve the problems of the nodes; `holdfast status` shows each of them"})
 	}
 	for i := range p.Nodes {
@@ -71,11 +71,6 @@ func (p *Placement) problems() []Problem {
 }
 
 const stuckReason = "the leader cannot get a majority to store writes, or cannot apply them"
-
-// stuck reports whether a group is unavailable although it has a leader.
-func (g *PlacedGroup) stuck() bool {
-	return g.Phase == placement.PhaseUnavailable.String() && g.Leader != 0
-}
 
 // tooFewNodes describes that the nodes are too few for all replicas, or returns "". A cluster that
 // has only one node is taken to be meant that way.

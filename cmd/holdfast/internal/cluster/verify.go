@@ -120,11 +120,11 @@ func (f *findings) compare(ctx context.Context, reports []nodestatus.Report) str
 		if group == placement.MetaGroup {
 			name = "the metadata group"
 		}
-		digests, err := digestsOf(ctx, endpoints, group)
+		digests, voters, err := digestsOf(ctx, endpoints, group)
 		for attempt := 1; errors.Is(err, errNoDigest) && attempt < digestAttempts; attempt++ {
-			digests, err = digestsOf(ctx, endpoints, group)
+			digests, voters, err = digestsOf(ctx, endpoints, group)
 		}
-		if text := disagreement(digests); text != "" {
+		if text := disagreement(digests, voters); text != "" {
 			f.problems = append(f.problems, fmt.Sprintf("the replicas of %s differ %s", name, text))
 		}
 		if err != nil {
@@ -145,13 +145,13 @@ var (
 	errDataTimeout = errors.New("--data-timeout has passed")
 )
 
-// digestsOf returns the digests of a group's voters at one log index, by node. If some are missing,
-// it returns the others together with an error.
-func digestsOf(ctx context.Context, endpoints []string, group uint64) (map[uint64]*kvpb.ReplicaDigest, error) {
+// digestsOf returns the digests of a group's voters at one log index, by node, and the number of
+// voters. If some digests are missing, it returns the others together with an error.
+func digestsOf(ctx context.Context, endpoints []string, group uint64) (map[uint64]*kvpb.ReplicaDigest, int, error) {
 	index, voters, err := orderDigests(ctx, endpoints, group)
 	if err != nil {
 		sleep.For(ctx, maxDigestPoll) // An election may be in progress.
-		return nil, err
+		return nil, 0, err
 	}
 	done := map[uint64]*kvpb.ReplicaDigest{}
 	var progress uint64
@@ -173,16 +173,16 @@ func digestsOf(ctx context.Context, endpoints []string, group uint64) (map[uint6
 		missing := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return done[id] != nil })
 		switch {
 		case len(missing) == 0:
-			return done, nil
+			return done, len(voters), nil
 		case records != progress:
 			progress = records
 			progressed = time.Now()
 		case time.Since(progressed) >= digestPatience:
-			return done, fmt.Errorf("%w from %s %s, which may be down, behind or of an older version",
+			return done, len(voters), fmt.Errorf("%w from %s %s, which may be down, behind or of an older version",
 				errNoDigest, plural.Form(len(missing), "node", "nodes"), list(missing))
 		}
 	}
-	return done, errDataTimeout
+	return done, len(voters), errDataTimeout
 }
 
 // orderDigests asks the leader of a group for digests, and returns their index and who computes
@@ -208,8 +208,9 @@ func orderDigests(ctx context.Context, endpoints []string, group uint64) (index 
 	return resp.Index, g.Voters, nil
 }
 
-// disagreement describes which nodes have which digest, or returns "" if all have the same.
-func disagreement(digests map[uint64]*kvpb.ReplicaDigest) string {
+// disagreement describes which nodes have which digest, or returns "" if all have the same. voters
+// includes those without a digest.
+func disagreement(digests map[uint64]*kvpb.ReplicaDigest, voters int) string {
 	var statuses []*kvpb.NodeStatus
 	var index uint64
 	for _, id := range slices.Sorted(maps.Keys(digests)) {
@@ -222,8 +223,22 @@ func disagreement(digests map[uint64]*kvpb.ReplicaDigest) string {
 	if len(parts) < 2 {
 		return ""
 	}
-	return fmt.Sprintf("at entry %d (%s): stop the node that is outvoted, move its wal and engine away, and start it with --rejoin",
-		index, strings.Join(parts, " and "))
+	advice := "no majority agrees, so keep the data of all nodes"
+	if largestAgreement(digests) > voters/2 {
+		advice = "stop the node that is outvoted, move its wal and engine away, and start it with --rejoin, one node at a time"
+	}
+	return fmt.Sprintf("at entry %d (%s): %s; see docs/runbooks/damaged-data.md", index, strings.Join(parts, " and "), advice)
+}
+
+// largestAgreement returns the highest number of equal digests.
+func largestAgreement(digests map[uint64]*kvpb.ReplicaDigest) (most int) {
+	counts := map[[2]uint64]int{}
+	for _, d := range digests {
+		contents := [2]uint64{d.Records, d.Sum}
+		counts[contents]++
+		most = max(most, counts[contents])
+	}
+	return most
 }
 
 // callNode makes calls to one node, and returns their error in words for an operator.

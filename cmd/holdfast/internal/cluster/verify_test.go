@@ -66,3 +66,19 @@ func TestCheckReportsWhatTheDataShows(t *testing.T) {
 		require.Regexp(t, x.says, append(c.Problems, c.summary)[0])
 	}
 }
+
+func TestANodeIsOnlyOutvotedByAMajority(t *testing.T) {
+	advice := func(voters int, sums ...uint64) string {
+		digests := map[uint64]*kvpb.ReplicaDigest{}
+		for i, sum := range sums {
+			digests[uint64(i+1)] = &kvpb.ReplicaDigest{Sum: sum}
+		}
+		return disagreement(digests, voters)
+	}
+	require.Empty(t, advice(3, 7, 7))
+	require.Contains(t, advice(3, 7, 7, 8), "--rejoin")
+	for _, text := range []string{advice(2, 7, 8), advice(3, 7, 8), advice(3, 7, 8, 9), advice(5, 7, 7, 8)} {
+		require.Contains(t, text, "no majority agrees")
+		require.NotContains(t, text, "--rejoin")
+	}
+}

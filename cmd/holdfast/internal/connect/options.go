@@ -45,6 +45,8 @@ type Options struct {
 	TLSDir string
 	// TokenFile is client.Config.TokenFile.
 	TokenFile string
+	// patient is set for a command that waits long for the cluster.
+	patient bool
 }
 
 // AddFlags adds the connection flags to a command, and validates them before the command runs. help
@@ -53,6 +55,7 @@ func (o *Options) AddFlags(c *cobra.Command, endpoints []string, timeout time.Du
 	config.ListVar(c.Flags(), &o.Endpoints, "endpoints", endpoints, EndpointsHelp)
 	c.Flags().DurationVar(&o.Timeout, "timeout", timeout, help)
 	o.AddTLSFlags(c.Flags())
+	o.patient = timeout >= StallTimeout
 	c.PreRunE = func(*cobra.Command, []string) error { return o.Check() }
 }
 
@@ -75,8 +78,14 @@ func (o *Options) Check() error {
 	return cmp.Or(CheckEndpoints(o.Endpoints), CheckTimeout("--timeout", o.Timeout))
 }
 
-// Dial returns a client of the cluster. It does not wait for a connection.
+// Dial returns a client of the cluster. Unless the command is a long-running one, it does not wait
+// for a connection.
 func (o *Options) Dial(ctx context.Context) (*client.Client, error) {
+	if o.patient {
+		if err := o.checkTunnel(ctx); err != nil {
+			return nil, err
+		}
+	}
 	// The first call reports that ctx has ended, together with its outcome.
 	c, err := client.Dial(context.WithoutCancel(ctx), client.Config{
 		Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile, Dialer: dialerOf(ctx),

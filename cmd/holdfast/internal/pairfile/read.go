@@ -198,6 +198,9 @@ func (r *Reader) read(emit func(Pair) error) error {
 		return err
 	}
 	all := io.MultiReader(bytes.NewReader(sample), text)
+	if rest := leadingComments.ReplaceAll(sample, nil); len(rest) < len(sample) && len(rest) > 0 && isJSON(rest) {
+		sample = rest
+	}
 	switch head := bytes.TrimSpace(sample); {
 	case r.options.Records && (len(head) == 0 || !isJSON(head)):
 		return ErrNotEtcd
@@ -207,7 +210,7 @@ func (r *Reader) read(emit func(Pair) error) error {
 	case len(head) == 0:
 		return fmt.Errorf("the first %d MiB contain only white space", sampleBytes>>20)
 	case isJSON(head):
-		return readJSON(all, r.options.Records, &r.Layout, emit)
+		return readJSON(&commentFilter{r: all, layout: &r.Layout}, r.options.Records, &r.Layout, emit)
 	}
 	return readCSV(all, sample, r.options, &r.Layout, emit)
 }

@@ -50,6 +50,8 @@ func TestFormsAreRead(t *testing.T) {
 		{`{"key":"a","value":"1","version":7}` + "\n" + `{"key":{"base64":"/w=="},"value":""}` + "\n\n" + `{"value":"\u00fc","key":"c"}`, Options{}, []string{"1 a=1", "2 \xff=", "4 c=ü"}},
 		{"{\n  \"pairs\": [\n    {\"key\":\"a\",\"value\":\"1\",\"version\":7},\n    {\"key\":\"b\",\"value\":\"2\",\"version\":8}\n  ]\n}\n", Options{}, []string{"3 a=1", "4 b=2"}},
 		{`[{"key":"a","value":"1"}]`, Options{}, []string{"1 a=1"}},
+		{"# made by hand, today\r\n\n// x\n" + `{"key":"#a","value":"//"}` + "\n  # {\n" + `{"key":"b",` + "\n" + `"value":"2"}` + "\n#", Options{}, []string{"4 #a=//", "6 b=2"}},
+		{"#a,1\nb,2\n", Options{Header: No}, []string{"1 #a=1", "2 b=2"}},
 		{`{"header":{"cluster_id":1,"revision":5},"kvs":[{"key":"Zm9v","create_revision":2,"mod_revision":2,"version":1,"value":"YmFy"},` +
 			`{"key":"Zg==","create_revision":3,"mod_revision":3,"version":1,"lease":77}],"count":2}` + "\n", Options{}, []string{"1 foo=bar", "1 f= leased"}},
 		{`{"cluster_id":1,"id":7587863094121533705,"ttl":42,"granted-ttl":60,"keys":null}` + "\n" + `{"id":5,"ttl":-1,"granted-ttl":0}` + "\n" +
@@ -81,6 +83,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2", "line 2: the file ends in the middle"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\" \"value\":\"2\"}\n", "line 2: not valid JSON"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\nb,2\n", "line 2: not valid JSON"},
+		{"{\"key\":\"a\",\"value\":\"1\"}\n/*\n{\"key\":\"b\",\"value\":\"2\"}\n*/\n", "line 2: not valid JSON"},
 		{"{\"key\":\"a\",\"value\":\"\xff\"}", "line 1: not UTF-8"},
 		{`{"key":"a","value":"\udc00"}`, "line 1: value: the string is not valid text"},
 		{`{"key":"a","value":{"base64":"?"}}`, "line 1: value: binary data"},

@@ -98,8 +98,8 @@ func Command(streams *style.Streams) *cobra.Command {
 			"replicas`, `zone` and `weight` change them later. With --partitions 0 the cluster is unsharded: nodes started with\n" +
 			"--join must be added with `holdfast cluster add`.\n\n" +
 			"One port serves clients and other nodes. SIGTERM and SIGINT shut the node down gracefully: it transfers its leaderships\n" +
-			"first. A node with damaged data sets it aside and restores its replicas from the other nodes; --rejoin does the same for\n" +
-			"a node with a lost disk.",
+			"first. A node with damaged data sets it aside once the other nodes have verified theirs, and restores its replicas from\n" +
+			"them; --rejoin does the same for a node with a lost disk.",
 		Example: "  P=1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003\n" +
 			"  holdfast server --id 1 --peers $P --cluster mine --data ./data/1\n" +
 			"  holdfast server --id 2 --peers $P --cluster mine --data ./data/2\n" +

@@ -178,7 +178,7 @@ func ParseKeyspace(setting string, closed, insecure bool, next string) (k server
 		return k, err
 	}
 	if err := server.CheckEtcdAddress(k.Address, closed, insecure); err != nil {
-		return k, exit.Usagef("use a loopback address, e.g. --etcd-listen k8s=127.0.0.1:2379"+next, "--%s: %w", EtcdFlag, err)
+		return k, clientAddressError(EtcdFlag, err, "use a loopback address, e.g. --etcd-listen k8s=127.0.0.1:2379"+next)
 	}
 	return k, nil
 }

@@ -2,6 +2,8 @@ package serve
 
 import (
 	"errors"
+	"fmt"
+	"net"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -28,4 +30,17 @@ func Explain(err error, portHint string) error {
 		return exit.With(exit.Failure, err, "")
 	}
 	return exit.With(exit.Failure, err, datadir.Advice(err))
+}
+
+// Retryable returns the error for a setting that is wrong now, but may work later: a name may not
+// resolve yet, or a file may not have arrived. systemd would never retry after exit.Usage.
+func Retryable(err error, next string) error { return exit.With(exit.Failure, err, next) }
+
+// clientAddressError explains why the address in a flag cannot serve clients. next is the advice if
+// it would be exposed.
+func clientAddressError(flag string, err error, next string) error {
+	if _, unresolved := errors.AsType[*net.DNSError](err); unresolved {
+		return Retryable(fmt.Errorf("--%s: %w", flag, err), "correct the name, or start the node again when it resolves")
+	}
+	return exit.Usagef(next, "--%s: %w", flag, err)
 }

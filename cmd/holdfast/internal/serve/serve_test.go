@@ -219,3 +219,10 @@ func TestRedisClientsAreServedOpenlyOnlyOnPurpose(t *testing.T) {
 	o.redis = "6379"
 	require.Equal(t, exit.Usage, exit.Code(o.checkRedis()))
 }
+
+// systemd must try again if a name does not resolve yet.
+func TestAnUnresolvedNameIsNoUsageError(t *testing.T) {
+	unresolved := fmt.Errorf("invalid: %w", &net.DNSError{Err: "no such host", Name: "node1.test"})
+	require.Equal(t, exit.Failure, exit.Code(clientAddressError(EtcdFlag, unresolved, "")))
+	require.Equal(t, exit.Usage, exit.Code(clientAddressError(EtcdFlag, errors.New("exposed"), "")))
+}

@@ -60,7 +60,7 @@ func CheckRedis(address string, closed, insecure bool, next string) error {
 		return err
 	}
 	if err := server.CheckRedisAddress(address, closed, insecure); err != nil {
-		return exit.Usagef(next, "--"+RedisFlag+": %w", err)
+		return clientAddressError(RedisFlag, err, next)
 	}
 	return nil
 }
