@@ -148,7 +148,7 @@ func (v *verifier) checkCopies(h *kvpb.Hello) error {
 		return nil
 	}
 	id := env.NodeID(h.From)
-	if known, ok := v.runs[id]; ok && known.Store == h.Store && compareRuns(&known, h.Run, h.PastRuns).isCopy() {
+	if known, ok := v.runs[id]; ok && known.Store == h.Store && compareRuns(&known, h.Run, h.PastRuns).IsCopy() {
 		return copyError(id, h.Address, known.Address, v.processes[processID{id, known.Store, known.ID}] != nil)
 	}
 	k := h.PeerRun
@@ -156,10 +156,14 @@ func (v *verifier) checkCopies(h *kvpb.Hello) error {
 		return nil
 	}
 	known := datadir.PeerRun{History: k.History, Number: k.Number, ID: k.Id, Durable: k.Durable}
-	if compareRuns(&known, own.current(), own.runs.Past).isCopy() {
+	if compareRuns(&known, own.current(), own.runs.Past).IsCopy() {
 		return copyError(v.cfg.Self, v.cfg.Address, "", h.PeerConnected)
 	}
 	return nil
+}
+
+func compareRuns(known *datadir.PeerRun, r *kvpb.Run, past []uint64) datadir.Relation {
+	return datadir.CompareRuns(known, datadir.Run{History: r.History, Number: r.Number, ID: r.Id, Durable: r.Durable}, past)
 }
 
 // copyError explains what to do about the process at address, which does not have the newest data
@@ -251,7 +255,7 @@ func (v *verifier) recordRun(h *kvpb.Hello) {
 	}
 	previous, known := v.runs[id]
 	if known && previous.Store == run.Store {
-		if compareRuns(&previous, h.Run, h.PastRuns) == unclear {
+		if compareRuns(&previous, h.Run, h.PastRuns) == datadir.Unclear {
 			v.cfg.Logger.Warn("cannot tell whether a peer still has all its data: make sure that its directory was not replaced by an old copy",
 				"peer", h.From, "address", h.Address)
 		}

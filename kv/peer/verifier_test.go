@@ -48,8 +48,8 @@ func TestOnlyCopiesAreRefused(t *testing.T) {
 				now = start()
 			}
 			is := compareRuns(&known, wireRun(now), now.Past)
-			require.False(t, is.isCopy())
-			require.Equal(t, n > datadir.KeptRuns, is == unclear)
+			require.False(t, is.IsCopy())
+			require.Equal(t, n > datadir.KeptRuns, is == datadir.Unclear)
 			known = hear(now)
 		}
 		old, before := disk, durable
@@ -59,7 +59,7 @@ func TestOnlyCopiesAreRefused(t *testing.T) {
 		}
 		disk, durable = old, before
 		restored := start()
-		require.True(t, compareRuns(&known, wireRun(restored), restored.Past).isCopy())
+		require.True(t, compareRuns(&known, wireRun(restored), restored.Past).IsCopy())
 	})
 }
 
@@ -68,13 +68,13 @@ func TestOnlyCopiesAreRefused(t *testing.T) {
 func TestOldLogIsProven(t *testing.T) {
 	known := &datadir.PeerRun{History: 1, Number: 3, ID: 30, Durable: 100}
 	now := &kvpb.Run{History: 1, Number: 4, Id: 40, Durable: 99}
-	require.Equal(t, outdated, compareRuns(known, now, []uint64{30, 20, 10}))
+	require.Equal(t, datadir.Outdated, compareRuns(known, now, []uint64{30, 20, 10}))
 	now.Durable = 100
-	require.Equal(t, successor, compareRuns(known, now, []uint64{30, 20, 10}))
+	require.Equal(t, datadir.Successor, compareRuns(known, now, []uint64{30, 20, 10}))
 	now.History = 2
-	require.Equal(t, unclear, compareRuns(known, now, nil))
+	require.Equal(t, datadir.Unclear, compareRuns(known, now, nil))
 	now.Durable = 1
-	require.Equal(t, outdated, compareRuns(known, now, nil))
+	require.Equal(t, datadir.Outdated, compareRuns(known, now, nil))
 }
 
 // process is one start of a node with its data directory.

@@ -77,7 +77,7 @@ func stoppedNode(t *testing.T, files env.FS) {
 
 // inspectOld describes the stopped node as the command does.
 func inspectOld(t *testing.T, files env.FS) *Inspection {
-	f := Found{Address: "host:1"}
+	f := Found{Runs: datadir.Runs{Address: "host:1"}}
 	var err error
 	f.Owner, err = datadir.ReadIdentity(files, oldDir)
 	require.NoError(t, err)

@@ -25,7 +25,7 @@
 //	        since its log starts after those entries.
 //	RECO-5  A group without any surviving replica starts empty, and only if the caller accepts that.
 //	        If a majority of every group has survived, Decide returns an error: nothing is lost, and
-//	        the nodes only have to be started.
+//	        the nodes only have to be started. An old copy of a node does not count as a survivor.
 //	RECO-6  Apply rejects data that has changed since it was inspected.
 //	RECO-7  Every write in the new cluster gets a higher version than any that the old cluster
 //	        assigned, even in lost entries and lost partitions (package versions). Keys keep their

@@ -1,11 +1,13 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -31,6 +33,23 @@ type Inspection struct {
 	Replicas []Replica `json:"replicas"`
 	// Table is the node's copy of the partition table (placement.AppendTable), empty without one.
 	Table []byte `json:"table,omitempty"`
+	// NextRun and PastRuns are what the node would tell its peers if it were started, and PeerRuns is
+	// what it knows of them. Together they show which nodes have old copies of their data.
+	NextRun  datadir.Run       `json:"next_run,omitzero"`
+	PastRuns []uint64          `json:"past_runs,omitempty"`
+	PeerRuns []datadir.PeerRun `json:"peer_runs,omitempty"`
+}
+
+// isOldCopy reports whether one of the nodes has seen newer data of x than x has.
+func (x *Inspection) isOldCopy(nodes []Inspection) bool {
+	for i := range nodes {
+		for _, known := range nodes[i].PeerRuns {
+			if known.Store == x.Store && datadir.CompareRuns(&known, x.NextRun, x.PastRuns).IsCopy() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Replica is one replica on a stopped node.
@@ -59,15 +78,31 @@ type Found struct {
 	Log    *wal.Recovery
 	States []machine.GroupReport
 	// Table is nil if the node has no table.
-	Table   *placement.State
-	Address string
+	Table    *placement.State
+	Runs     datadir.Runs
+	PeerRuns []datadir.PeerRun
+}
+
+// ReadRuns adds what the directory records about the runs of nodes. A damaged record only loses
+// the protection against old copies, as it does for a node that starts.
+func (f *Found) ReadRuns(files env.FS, dir string) (err error) {
+	if f.Runs, _, err = datadir.ReadRuns(files, dir); err != nil && !errors.Is(err, datadir.ErrDamaged) {
+		return err
+	}
+	if f.PeerRuns, err = datadir.ReadPeerRuns(files, dir); errors.Is(err, datadir.ErrDamaged) {
+		return nil
+	}
+	return err
 }
 
 // Inspect describes a stopped node. The entries that its engine does not have yet are read from the
 // log, to find the last write and new keyspaces.
 func Inspect(f *Found, log *wal.Reader) (*Inspection, error) {
+	last := f.Runs.Current
 	x := &Inspection{
-		Version: Version, Node: uint64(f.Owner.Node), Cluster: f.Owner.ClusterName, Store: f.Log.Store, Address: f.Address, Sharded: f.Owner.Sharded,
+		Version: Version, Node: uint64(f.Owner.Node), Cluster: f.Owner.ClusterName, Store: f.Log.Store, Address: f.Runs.Address, Sharded: f.Owner.Sharded,
+		NextRun:  datadir.Run{History: last.History, Number: last.Number + 1, Durable: log.Durable()},
+		PastRuns: append([]uint64{last.ID}, f.Runs.Past...), PeerRuns: f.PeerRuns,
 	}
 	if f.Table != nil {
 		x.Table = placement.AppendTable(nil, f.Table)

@@ -76,7 +76,7 @@ type Group struct {
 	LastWrite time.Time `json:"last_write,omitzero"`
 	Commit    uint64    `json:"commit,omitempty"`
 	// Complete is set if a majority of the group's voters has survived, so that no acknowledged
-	// write is missing.
+	// write is missing. An old copy of a voter's data does not count.
 	Complete bool `json:"complete"`
 	// Voters are the nodes of the group's voters. Found are the inspected nodes that have a
 	// replica.
@@ -239,7 +239,7 @@ func (d *decision) choose(group uint64) Group {
 			continue
 		}
 		r := &x.Replicas[at]
-		held[r.ID] = true
+		held[r.ID] = !x.isOldCopy(d.nodes)
 		out.Found = append(out.Found, x.Node)
 		if best == nil || cmp.Or(cmp.Compare(r.Term, best.Term), cmp.Compare(r.Index, best.Index), cmp.Compare(d.load[out.Node], d.load[x.Node])) > 0 {
 			best, out.Node = r, x.Node

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft"
@@ -262,4 +263,25 @@ func TestUsersAreRecovered(t *testing.T) {
 	written, err := placement.Decode(records, 2)
 	require.NoError(t, err)
 	require.Equal(t, old.Users, written.Users)
+}
+
+// Goal: RECO-5, old copies are no majority. Method: three nodes, of which the last has seen newer
+// logs of first one and then both of the others.
+func TestOldCopiesAreNoMajority(t *testing.T) {
+	var nodes []Inspection
+	for id := uint64(1); id <= 3; id++ {
+		x := unsharded(id, copyOf(1, id, 2, 10*id, config(0, []uint64{1, 2, 3})))
+		x.NextRun = datadir.Run{History: id, Number: 2, Durable: 50}
+		nodes = append(nodes, x)
+	}
+	newest := &nodes[2]
+	newest.PeerRuns = []datadir.PeerRun{{Node: 1, Store: 100, History: 1, Number: 1, ID: 7, Durable: 60}}
+	_, err := Decide(nodes, options())
+	require.ErrorIs(t, err, ErrNotNeeded)
+
+	newest.PeerRuns = append(newest.PeerRuns, datadir.PeerRun{Node: 2, Store: 200, History: 2, Number: 1, ID: 8, Durable: 60})
+	p, err := Decide(nodes, options())
+	require.NoError(t, err)
+	require.False(t, p.Groups[0].Complete)
+	require.EqualValues(t, 3, p.Groups[0].Node)
 }

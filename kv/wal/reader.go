@@ -18,8 +18,13 @@ func OpenReader(fs env.FS, dir string) (*Reader, *Recovery, error) {
 	}
 	r.summarize()
 	found := r.found
-	return &Reader{&Log{options: *r.options, groups: r.groups, oldest: found.Floor, newest: r.header.number}}, &found, nil
+	l := &Log{options: *r.options, groups: r.groups, oldest: found.Floor, newest: r.header.number}
+	l.durable.Store(r.next.number - 1)
+	return &Reader{l}, &found, nil
 }
+
+// Durable is Log.Durable.
+func (r *Reader) Durable() uint64 { return r.log.Durable() }
 
 // ReadEntries is Log.ReadEntries.
 func (r *Reader) ReadEntries(g raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.Entry, error) {

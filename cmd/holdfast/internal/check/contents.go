@@ -13,7 +13,7 @@ import (
 )
 
 // Read checks a data directory as `check data` does, and returns its contents, except for the
-// node's address. It fails if the log or the engine is damaged. It tolerates damage to the address
+// records of runs. It fails if the log or the engine is damaged. It tolerates damage to the address
 // book and to the copy of the partition table, because other nodes have the same information.
 func Read(files env.FS, dir string) (*recovery.Found, error) {
 	s, unlock, err := openSurvey(files, dir)

@@ -179,11 +179,9 @@ func inspect(dir string) (*recovery.Inspection, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, _, err := datadir.ReadRuns(files, dir)
-	if err != nil && !errors.Is(err, datadir.ErrDamaged) {
+	if err := has.ReadRuns(files, dir); err != nil {
 		return nil, err
 	}
-	has.Address = runs.Address
 	return recovery.Inspect(has, log)
 }
 

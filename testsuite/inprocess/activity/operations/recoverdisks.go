@@ -31,8 +31,8 @@ func inspectDisk(files env.FS) (*recovery.Inspection, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, _, err := datadir.ReadRuns(files, inprocess.DataDir)
-	if err != nil {
+	found := &recovery.Found{Owner: owner, Log: held}
+	if err := found.ReadRuns(files, inprocess.DataDir); err != nil {
 		return nil, err
 	}
 	engine, err := storage.ReadPebble(files.PathJoin(inprocess.DataDir, datadir.EngineDir), files)
@@ -40,7 +40,6 @@ func inspectDisk(files env.FS) (*recovery.Inspection, error) {
 		return nil, err
 	}
 	defer engine.Close()
-	found := &recovery.Found{Owner: owner, Log: held, Address: runs.Address}
 	if found.States, err = machine.Verify(engine); err != nil {
 		return nil, err
 	}
