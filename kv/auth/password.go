@@ -65,9 +65,9 @@ func stretch(password, salt []byte) []byte {
 
 // checkPassword checks the password of a user.
 func (g *Guard) checkPassword(ctx context.Context, name string, password []byte) (*Principal, error) {
-	index := g.index.Load()
-	if index == nil {
-		return nil, ErrNoList
+	index, err := g.completeIndex()
+	if err != nil {
+		return nil, err
 	}
 	u := index.list.Find(users.RoleUser, name)
 	stored := make([]byte, users.PasswordBytes) // checking an unknown name takes as long as checking a known one

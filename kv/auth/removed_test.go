@@ -22,6 +22,8 @@ func TestRemovedNodesServeNoUsers(t *testing.T) {
 	require.True(t, IsTemporary(errRemoved), "other nodes may serve the user")
 	_, err := g.checkToken(secure.NewToken("mine"))
 	require.ErrorIs(t, err, errRemoved)
+	_, err = g.Login(t.Context(), "app", []byte("a password"), "")
+	require.ErrorIs(t, err, errRemoved, "the password may well be right")
 	require.ErrorContains(t, permit(secure.Operator, "gone"), "revoked")
 	require.NoError(t, permit(secure.Operator, "ann"))
 }
