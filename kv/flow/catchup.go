@@ -1,7 +1,6 @@
 package flow
 
 import (
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -13,6 +12,9 @@ const (
 	CatchUpCycle  = 1500 * time.Millisecond
 	shortestYield = CatchUpCycle / 3
 	longestYield  = CatchUpCycle * 4 / 5
+	// A follower that is far behind gets large messages, so on a slow link it may acknowledge
+	// nothing for maxSilentCycles although it is receiving all the time.
+	maxSilentCycles = 2
 )
 
 // Laggard is a follower that lacks committed entries of a group that this node leads.
@@ -27,17 +29,26 @@ type Laggard struct {
 // CatchUp pauses the writes of a node while they keep a follower from catching up (FLOW-6). The
 // zero value is ready for use.
 type CatchUp struct {
-	before []Laggard
-	// pause is the length of the current cycle's pause, which may grow to maxPause. It lets the node
-	// helped catch up.
+	before []baseline
+	// pause is the length of the current cycle's pause, which may grow to maxPause. It lets the
+	// node helped catch up.
 	pause, maxPause time.Duration
 	helped          env.NodeID
 }
 
-// progress sums up one cycle of a node's replicas, which share their link, in entries.
+// baseline is the state of a laggard from which its progress is measured. That is the end of the
+// last cycle, unless it has acknowledged nothing in some cycles since.
+type baseline struct {
+	Laggard
+	silentCycles int
+}
+
+// progress sums up the last cycle of a node's replicas, which share their link, in entries.
 type progress struct {
 	written, received, lag uint64
 	awaited                bool
+	// receiving is set if a replica has acknowledged entries recently enough to be receiving more.
+	receiving bool
 }
 
 // NextPause ends a cycle, and returns the pause for the next one. overloaded says whether writes
@@ -48,8 +59,27 @@ func (c *CatchUp) NextPause(laggards []Laggard, overloaded bool) time.Duration {
 	} else {
 		c.begin(laggards, overloaded)
 	}
-	c.before = laggards
+	next := make([]baseline, len(laggards))
+	for i, l := range laggards {
+		next[i].Laggard = l
+		if b := c.baselineOf(l); b != nil && b.Match == l.Match {
+			next[i].silentCycles = b.silentCycles + 1
+			if b.silentCycles < maxSilentCycles {
+				next[i].Commit = b.Commit
+			}
+		}
+	}
+	c.before = next
 	return c.pause
+}
+
+func (c *CatchUp) baselineOf(l Laggard) *baseline {
+	for i := range c.before {
+		if b := &c.before[i]; b.Node == l.Node && b.Group == l.Group && b.Term == l.Term && b.Match <= l.Match {
+			return b
+		}
+	}
+	return nil
 }
 
 // begin looks for a follower that needs pauses.
@@ -78,6 +108,9 @@ func (c *CatchUp) begin(laggards []Laggard, overloaded bool) {
 // adjust aims at writes of three quarters of what the follower receives. It ends the pauses when
 // the follower has caught up, or if they do not help.
 func (c *CatchUp) adjust(p progress) {
+	if p.received == 0 && p.receiving {
+		return
+	}
 	hopeless := c.pause == c.maxPause && p.received <= p.written
 	if p.received == 0 || hopeless {
 		c.pause = 0
@@ -94,12 +127,10 @@ func (c *CatchUp) progressOf(node env.NodeID, laggards []Laggard) (p progress) {
 		if l.Node != node {
 			continue
 		}
-		i := slices.IndexFunc(c.before, func(b Laggard) bool {
-			return b.Node == node && b.Group == l.Group && b.Term == l.Term && b.Match <= l.Match
-		})
-		if i >= 0 {
-			p.written += l.Commit - c.before[i].Commit
-			p.received += l.Match - c.before[i].Match
+		if b := c.baselineOf(l); b != nil {
+			p.written += l.Commit - b.Commit
+			p.received += l.Match - b.Match
+			p.receiving = p.receiving || b.silentCycles < maxSilentCycles
 			p.lag += l.Commit - l.Match
 			p.awaited = p.awaited || l.Awaited
 		}

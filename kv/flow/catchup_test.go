@@ -12,11 +12,13 @@ func TestWritesPauseForAFollowerThatGainsFromIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		// receives is per cycle. The follower always lacks the last inTransit entries.
 		receives, inTransit uint64
-		overloaded          bool
-		longest             time.Duration
-		catchesUp           bool
+		// lumpy is set if it acknowledges only in every second cycle.
+		lumpy, overloaded bool
+		longest           time.Duration
+		catchesUp         bool
 	}{
 		"keeps pace":                   {receives: 1000, longest: shortestYield, catchesUp: true},
+		"large messages":               {receives: 1000, lumpy: true, longest: shortestYield, catchesUp: true},
 		"far away":                     {receives: 1000, inTransit: 200, longest: shortestYield, catchesUp: true},
 		"fast":                         {receives: 1500, catchesUp: true},
 		"half as fast":                 {receives: 500},
@@ -28,9 +30,13 @@ func TestWritesPauseForAFollowerThatGainsFromIt(t *testing.T) {
 		var pause, longest time.Duration
 		l := Laggard{Node: 2, Commit: 4000}
 		caughtUp := false
-		for range 60 {
+		for cycle := range uint64(60) {
 			l.Commit += uint64(1000 * (CatchUpCycle - pause) / CatchUpCycle)
-			l.Match = min(l.Match+c.receives, l.Commit-c.inTransit)
+			acknowledged := c.receives
+			if c.lumpy {
+				acknowledged *= 2 * (cycle % 2)
+			}
+			l.Match = min(l.Match+acknowledged, l.Commit-c.inTransit)
 			caughtUp = caughtUp || l.Match == l.Commit-c.inTransit
 			var laggards []Laggard
 			if l.Match < l.Commit {
@@ -41,7 +47,7 @@ func TestWritesPauseForAFollowerThatGainsFromIt(t *testing.T) {
 		}
 		require.Equal(t, c.catchesUp, caughtUp, name)
 		require.InDelta(t, c.longest, longest, float64(5*ms), name)
-		if c.receives >= 1000 {
+		if c.receives >= 1000 && !c.lumpy {
 			require.Zero(t, pause, name)
 		}
 	}
