@@ -34,7 +34,7 @@
 //	HEALTH-8 A node is impaired while its data is damaged, or its links lose large messages. It
 //	         transfers its leaderships to nodes that are not, and is offered none. It still
 //	         campaigns, since all nodes may be impaired.
-//	HEALTH-9 A leader is stuck while it has completed none of its pending writes for StuckAfter, and
+//	HEALTH-9 A leader is stuck once its pending writes have made no progress for StuckAfter, and
 //	         reports that its partition is unavailable. It steps down only on evidence that others
 //	         would do better: its links lose large messages, and a majority without it responds.
 package health

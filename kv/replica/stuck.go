@@ -20,6 +20,14 @@ type stuckWatch struct {
 	waiting bool
 	applied uint64
 	since   env.Instant
+	// stalled sums up the earlier stalls that the entry at index awaited has been through. A link that
+	// lets a few entries pass whenever it is reconnected would otherwise hide that no write is in
+	// time.
+	awaited uint64
+	stalled time.Duration
+	// late is set if the last awaited entry took StuckAfter. The next one has to show that this is
+	// over.
+	late bool
 	// The replica is unfit to lead until yieldUntil.
 	yieldUntil env.Instant
 }
@@ -28,21 +36,39 @@ func (w *stuckWatch) waited(now env.Instant) time.Duration {
 	if !w.waiting {
 		return 0
 	}
-	return now.Sub(w.since)
+	return w.stalled + now.Sub(w.since)
+}
+
+func (w *stuckWatch) isStuck(now env.Instant) bool {
+	return w.late || w.waited(now) >= health.StuckAfter
+}
+
+// observe records the leader's applied and last index. They are equal on other replicas.
+func (w *stuckWatch) observe(now env.Instant, applied, last uint64) {
+	switch waiting := last > applied; {
+	case waiting != w.waiting || applied >= w.awaited:
+		w.late = waiting && w.waited(now) >= health.StuckAfter
+		w.waiting, w.awaited, w.stalled = waiting, last, 0
+	case applied == w.applied:
+		return
+	case now.Sub(w.since) >= health.TestLinksAfter:
+		w.stalled += now.Sub(w.since)
+	}
+	w.applied, w.since = applied, now
 }
 
 // Stuck reports whether the replica leads, but cannot complete writes.
 func (r *Replica) Stuck(now env.Instant) bool {
-	return r.runningLeader() && (r.halt.damage != nil || r.stuck.waited(now) >= health.StuckAfter)
+	return r.runningLeader() && (r.halt.damage != nil || r.stuck.isStuck(now))
 }
 
 // watchProgress must be called in each turn, after the proposals.
 func (r *Replica) watchProgress(now env.Instant) {
-	w := &r.stuck
-	waiting := r.raft.Role() == raft.Leader && r.raft.LastIndex() > r.applied
-	if waiting != w.waiting || r.applied != w.applied {
-		w.waiting, w.applied, w.since = waiting, r.applied, now
+	w, last := &r.stuck, r.applied
+	if r.raft.Role() == raft.Leader {
+		last = r.raft.LastIndex()
 	}
+	w.observe(now, r.applied, last)
 	if w.waited(now) < health.TestLinksAfter || r.raft.Commit() > r.applied {
 		return
 	}
@@ -54,13 +80,15 @@ func (r *Replica) watchProgress(now env.Instant) {
 }
 
 // othersHaveMajority reports whether the other voters that respond could elect a leader without
-// this replica, and are not known to do worse.
+// this replica, and commit its entries. A slow or damaged voter counts, but cannot be that leader.
 func (ms *Membership) othersHaveMajority() bool {
-	config, able := ms.raft.Configuration(), 0
-	for _, m := range config.Members {
-		if id := raft.ReplicaID(m.ID); m.Voter && id != ms.id && ms.isActive(id) && !ms.muchSlower(m) {
+	able, successor := 0, false
+	for _, m := range ms.raft.Configuration().Members {
+		id := raft.ReplicaID(m.ID)
+		if m.Voter && id != ms.id && ms.isActive(id) && !ms.health.ShorterOfSpace(env.NodeID(m.Node())) {
 			able++
+			successor = successor || !ms.muchSlower(m)
 		}
 	}
-	return able > len(ms.raft.Voters())/2
+	return successor && able > len(ms.raft.Voters())/2
 }
