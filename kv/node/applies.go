@@ -27,10 +27,11 @@ type applyLanes struct {
 	// began is when each lane began its current batch, and delay is the fixed part of that time.
 	began []env.Instant
 	delay flow.FixedDelay
-	// progressed is set when a batch has run. movedAt is when stuckFor last found it set, or found an
-	// idle lane.
+	// progressed is set when a batch has run. stuck is the last result of stuckFor, and checked is
+	// when that was called.
 	progressed bool
-	movedAt    env.Instant
+	stuck      time.Duration
+	checked    env.Instant
 }
 
 type applyHost interface {
@@ -53,13 +54,16 @@ func (a *applyLanes) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
 }
 
 // stuckFor returns how long all lanes have been busy without finishing anything. It is as accurate
-// as the interval between calls.
-func (a *applyLanes) stuckFor(now env.Instant) time.Duration {
+// as the interval between calls, of which at most maxGap counts. After a longer one the node itself
+// was paused, and has not yet learned what its lanes have finished meanwhile.
+func (a *applyLanes) stuckFor(now env.Instant, maxGap time.Duration) time.Duration {
+	a.stuck += min(now.Sub(a.checked), maxGap)
+	a.checked = now
 	if a.progressed || slices.Contains(a.busy, 0) {
 		a.progressed = false
-		a.movedAt = now
+		a.stuck = 0
 	}
-	return now.Sub(a.movedAt)
+	return a.stuck
 }
 
 // gather holds back apply jobs until submit is called.

@@ -54,3 +54,19 @@ func TestGroupsApplyOnSeveralLanes(t *testing.T) {
 	require.Equal(t, []int{1, 0, 0, 0, 0, 0, 0, 0}, waiting(), "few operations are not worth another lane")
 	r.settle()
 }
+
+// Goal: HEALTH-1, a node that was paused does not take that for a stall of its engine. Method: a
+// busy lane is checked after one long gap, and then regularly.
+func TestAPausedNodeHasNoStalledEngine(t *testing.T) {
+	const maxGap = 100 * time.Millisecond
+	lanes := applyLanes{busy: []int{1}}
+	now := env.Instant(0).Add(time.Minute)
+	require.Equal(t, maxGap, lanes.stuckFor(now, maxGap))
+	for range 9 {
+		now = now.Add(maxGap)
+		lanes.stuckFor(now, maxGap)
+	}
+	require.Equal(t, time.Second, lanes.stuckFor(now, maxGap))
+	lanes.progressed = true
+	require.Zero(t, lanes.stuckFor(now, maxGap))
+}

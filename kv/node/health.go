@@ -30,6 +30,8 @@ type healthCheck struct {
 	isRemoved func(env.NodeID) bool
 	// congested reports whether requests wait for their turn.
 	congested func() bool
+	// maxGap is the longest time between two turns of a node that has work and is not paused.
+	maxGap    time.Duration
 	nextCheck env.Instant
 	// replayed is set once no replica is replaying its log any more.
 	replayed bool
@@ -42,7 +44,7 @@ func (h *healthCheck) turn(now env.Instant) env.Instant {
 	}
 	m := h.monitor
 	stalled := m.Stalled()
-	m.Update(now, h.applies.stuckFor(now))
+	m.Update(now, h.applies.stuckFor(now, h.maxGap))
 	if m.Stalled() != stalled {
 		h.touchAll()
 	}

@@ -9,6 +9,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/node/front
-    func: backlog.observe
-    old: 'now >= q.deadline'
+    func: queueGuard.observe
+    old: 'now >= deadline'
     new: 'false'

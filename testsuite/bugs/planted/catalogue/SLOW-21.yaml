@@ -8,5 +8,5 @@ sharded: true
 edits:
   - package: kv/health
     func: Monitor.announced
-    old: 'if m.replaying {'
-    new: 'if false {'
+    old: 'm.replaying ||'
+    new: ''
