@@ -343,33 +343,35 @@ func (d *leaseHolderDriver) backUp(short *storeLease, s *rand.Rand) error {
 		}
 	}
 	_, err = a.withGoLease(s, ttl, func(*client.Lease) error {
-		ctx, cancel := context.WithTimeout(d.ctx, 4*a.config.RequestTimeout+d.smallPagesTime())
+		ctx, cancel, onPage := d.backupContext(4 * a.config.RequestTimeout)
 		defer cancel()
 		lock, err := a.client().TryLock(ctx, privateLock(s), client.LockOptions{TTL: ttl})
 		if err != nil {
 			return err
 		}
 		defer func() { _ = lock.Unlock(ctx) }() // if it fails, the lock expires
-		return (&snapshotDriver{Run: d.Run}).take(ctx, s, a, &snapshots.Snapshot{Page: 100, Backup: true})
+		return (&snapshotDriver{Run: d.Run, onPage: onPage}).take(ctx, s, a, &snapshots.Snapshot{Page: 100, Backup: true})
 	})
 	return err
 }
 
-// smallPagesTime returns the time that a backup needs for its round trips if the plan makes pages
-// small, and otherwise 0.
-func (d *leaseHolderDriver) smallPagesTime() time.Duration {
+// backupContext returns a context that ends after a timeout, which each page of the snapshot
+// extends by its round trips. A plan may make pages so small that these take most of the time.
+func (d *leaseHolderDriver) backupContext(timeout time.Duration) (ctx context.Context, cancel, onPage func()) {
 	// The driver reads a snapshot in pages, with a scan, and again for an incremental backup.
 	const passes = 3
-	const typicalPairBytes = 32
-	keys, pages := d.ledger.Keys(), 0
-	if pairs := d.plan.Limits[limit.PagePairs]; pairs > 0 {
-		pages = keys / pairs
-	}
-	if bytes := d.plan.Limits[limit.PageBytes]; bytes > 0 {
-		pages = max(pages, keys/max(1, bytes/typicalPairBytes))
-	}
 	meanRoundTrip := 2*d.plan.Network.DelayBase + d.plan.Network.DelayJitter
-	return time.Duration(passes*pages) * meanRoundTrip
+	ctx, end := context.WithCancel(d.ctx)
+	deadline, timer := time.Now().Add(timeout), time.AfterFunc(timeout, end)
+	cancel = func() {
+		timer.Stop()
+		end()
+	}
+	onPage = func() {
+		deadline = deadline.Add(passes * meanRoundTrip)
+		timer.Reset(time.Until(deadline))
+	}
+	return ctx, cancel, onPage
 }
 
 // tasks are goroutines that must end after healing.

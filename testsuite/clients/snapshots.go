@@ -21,6 +21,8 @@ import (
 type snapshotDriver struct {
 	*Run
 	all []snapshots.Snapshot
+	// onPage, if it is set, is called for each page of the first pass over a snapshot.
+	onPage func()
 	// slots limits the snapshots that are open, because nodes keep only a few.
 	slots chan struct{}
 }
@@ -81,7 +83,9 @@ func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec 
 		return nil
 	}
 	r := &snapshotReader{Run: d.Run, snapshot: snapshot, spec: spec, began: read.Call.Time}
+	r.onPage = d.onPage
 	parts, err := r.parts(ctx, nil)
+	r.onPage = nil
 	if err != nil {
 		return err
 	}
@@ -121,6 +125,7 @@ type snapshotReader struct {
 	snapshot *client.Snapshot
 	spec     *snapshots.Snapshot
 	began    time.Time
+	onPage   func()
 }
 
 // parts returns the pairs of each partition in ascending order. Values are omitted up to the
@@ -140,6 +145,9 @@ func (r *snapshotReader) parts(ctx context.Context, since map[uint64]uint64) (pa
 			var pairs []client.Pair
 			if pairs, more, err = r.snapshot.Page(ctx, page); err != nil {
 				return nil, err
+			}
+			if r.onPage != nil {
+				r.onPage()
 			}
 			all = append(all, pairs...)
 			if len(all) > 0 {

@@ -129,7 +129,17 @@ func (r *Run) RecoveryBound() time.Duration {
 	for w := range plan.Workloads[plan.RecoveryExtender] {
 		bound += w.RecoveryTime(p)
 	}
-	return bound
+	return bound + catchUpTime(p)
+}
+
+// catchUpTime returns the time in which a new replica gets a typical log. It matters if the plan
+// allows only a few entries for each round trip, because writes then pause for the replica
+// (FLOW-6).
+func catchUpTime(p *plan.Plan) time.Duration {
+	const logEntries, entryBytes = 2000, 100
+	perRoundTrip := p.Settings.MaxInflightAppends * max(1, p.Settings.MaxAppendBytes/entryBytes)
+	roundTrip := 2*(p.Network.DelayBase+p.Network.DelayJitter) + p.Disk.FsyncBase + p.Disk.FsyncJitter
+	return time.Duration(logEntries/max(1, perRoundTrip)) * roundTrip
 }
 
 // event records an event, with a timestamp like those of the history.

@@ -44,6 +44,8 @@ type Session struct {
 	Recorder
 	Rand      *rand.Rand
 	Condition *Condition
+	// TransferTime is how long the network takes for the largest call, in addition to Patience.
+	TransferTime time.Duration
 
 	ended atomic.Bool
 	mu    sync.Mutex
@@ -53,7 +55,7 @@ type Session struct {
 
 // Fork returns a session for a dialog that runs beside this one.
 func (s *Session) Fork() *Session {
-	return &Session{Recorder: s.Recorder, Rand: rand.New(rand.NewPCG(s.Rand.Uint64(), 0)), Condition: s.Condition}
+	return &Session{Recorder: s.Recorder, Rand: rand.New(rand.NewPCG(s.Rand.Uint64(), 0)), Condition: s.Condition, TransferTime: s.TransferTime}
 }
 
 // Pick returns one of the choices.
@@ -118,8 +120,9 @@ func (s *Session) Call(ctx context.Context, method string, call func(context.Con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !s.Condition.Faults {
-		defer time.AfterFunc(Patience, func() {
-			s.violate(OracleWaiting, "call", fmt.Sprintf("a call of %s has not ended within %v", method, Patience))
+		patience := Patience + s.TransferTime
+		defer time.AfterFunc(patience, func() {
+			s.violate(OracleWaiting, "call", fmt.Sprintf("a call of %s has not ended within %v", method, patience))
 			cancel()
 		}).Stop()
 	}

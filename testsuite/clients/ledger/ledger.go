@@ -144,13 +144,6 @@ type Ledger struct {
 	reads []Read
 }
 
-// Keys returns the number of keys that have been written.
-func (l *Ledger) Keys() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.keys)
-}
-
 // Now returns a moment that is later than all earlier ones.
 func (l *Ledger) Now() Moment {
 	l.mu.Lock()

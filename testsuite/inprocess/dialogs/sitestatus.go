@@ -26,7 +26,7 @@ var (
 	troubleFields = strings.Fields(`
 		NodeStatus.failure NodeStatus.health NodeStatus.health_reason NodeStatus.refused NodeStatus.problems
 		GroupStatus.joint GroupStatus.removed GroupStatus.health GroupStatus.health_reason GroupStatus.restoring
-		GroupStatus.snapshots GroupStatus.transferring_to GroupMember.promote GroupMember.also_outgoing GroupMember.then_learner
+		GroupStatus.snapshots GroupStatus.stuck GroupStatus.transferring_to GroupMember.promote GroupMember.also_outgoing GroupMember.then_learner
 		PeerProgress.needs_snapshot KeyspaceUsage.loading EtcdPort.refusal ScrubStatus.damage ScrubStatus.error
 		PlacementResponse.left_ms PlacedNode.dead PlacedNode.forced PlacedNode.obstacle PlacedNode.probation_ms
 		PlacedGroup.copies PlacedGroup.behind PlacedGroup.bytes_done PlacedGroup.bytes_total`)

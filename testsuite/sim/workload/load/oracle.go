@@ -85,7 +85,13 @@ func (d *driver) judge() {
 		// Only a leader is required. The end of the run checks that the cluster recovers.
 		d.requireService()
 	case d.allSlow():
-		d.require("slow/service", d.judgedCalls(), 90, d.Timeout)
+		percent := 90
+		if 4*d.Delay >= d.Timeout {
+			// A write waits for a sync in progress and for its own, on the leader and on a follower. So
+			// the calls that also meet an election or a transfer cannot be in time.
+			percent = 85
+		}
+		d.require("slow/service", d.judgedCalls(), percent, d.Timeout)
 		d.requireTransfer(transferTries)
 	default:
 		d.require("recovery", d.judgedCalls(), 90, d.Timeout)
