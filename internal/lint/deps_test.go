@@ -29,6 +29,7 @@ var roles = []role{
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
 	{"kv/node/...", "pure kv/wal messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
 	{"kv/client/core/... kv/health kv/kvop kv/keyspace kv/etcd/stream", "pure messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
+	{"kv/env", "pure syscall", "shells tests", true, "its file systems return the errors of the operating system, which it only names"},
 	{"decisions", "pure", "shells tests", true, "the simulation runs the decisions of production: take what you need as an argument or through kv/env, or move the code into a shell"},
 	{"kv/wal/... kv/datadir/... kv/backup/... kv/storage/memory", "*", "shells tests", true, "the simulation runs the log, the data directory and the backups of production: reach files through env.FS"},
 	{"internal/crash", "pure", "", true, "the simulation decides with it what survives a power loss, and a run must be repeatable"},

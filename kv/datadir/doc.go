@@ -12,9 +12,9 @@
 //	CLOSED          exists while the node belongs to a secure cluster
 //
 // Open locks a directory, and rejects it if it belongs to another node or has lost its data.
-// Dir.Start opens the log and the engine, sets them aside if they are damaged, and starts the node.
-// The caller supplies the functions that open an engine and create a node, but every decision about
-// the data is made here.
+// Dir.Start opens the log and the engine, and starts the node. It sets them aside if they are
+// damaged and its caller allows that. The caller supplies the functions that open an engine and
+// create a node, but every decision about the data is made here.
 //
 // # Invariants
 //

@@ -72,8 +72,8 @@ func (d *Driver) Counts(now env.Instant, s *State) Counts {
 	return c
 }
 
-// lacksLeader reports whether the group's leader is stuck, or none has reported for the period after
-// which a node counts as silent.
+// lacksLeader reports whether the group's leader is stuck, or none has reported for the period
+// after which a node counts as silent.
 func (d *Driver) lacksLeader(now env.Instant, group uint64) bool {
 	since := d.began
 	if v := d.views[group]; v != nil {

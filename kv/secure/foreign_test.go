@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"log/slog"
@@ -91,7 +92,7 @@ func TestPortsReadListsOfRevokedCertificates(t *testing.T) {
 	ca := string(version1(t, "ca.crt"))
 	text := version1(t, "ca.crl")
 	block, _ := pem.Decode(text)
-	for _, list := range [][]byte{text, block.Bytes} {
+	for _, list := range [][]byte{text, block.Bytes, bytes.Repeat(text, 2*maxFileBytes/len(text))} {
 		port, err := loadPort(t, map[string]string{CAFile: ca, revocationFile: string(list)})
 		require.NoError(t, err)
 		require.NoError(t, verifyClient(port, version1Chain(t, "client.crt")...))

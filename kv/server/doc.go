@@ -18,9 +18,9 @@
 //	SRV-6  The members' addresses are saved in the file PEERS whenever the cluster changes them,
 //	       and are read at startup. An unreadable PEERS is logged and harmless. The initial members
 //	       of the cluster are fixed at the first start (datadir.Dir.InitialMembers).
-//	SRV-7  Damage to the log or the engine does not prevent a start. The damaged data is set aside,
-//	       and the node waits without a replica until the other nodes replace it (package datadir).
-//	       Damage that is found while the node runs is handled at the next start.
+//	SRV-7  Damaged data is set aside at a start, once the other nodes have verified their copies
+//	       (HEALTH-7). The node then waits without a replica until they replace it (package datadir).
+//	       A node that finds damage while it runs stops for that purpose, and no earlier.
 //	SRV-8  Each run is recorded before the node talks to other nodes, and the newest runs of its
 //	       peers are saved too. These records distinguish a node from copies of its data and from
 //	       its old disks (PEER-11).

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
+	"github.com/holdfastdb/holdfast/kv/health"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -32,4 +33,9 @@ func testRevokedCertificatesAreLockedOut(t *testing.T) {
 	time.Sleep(2 * secure.RefreshEvery)
 	requireStatus(t, tryPut(t, thief, "k"), codes.Unauthenticated, "revoked")
 	etcdPut(t, c.oldClient(1, "a", ca.Client("app")), putRequest("k", ""))
+	require.Nil(t, health.BadCertificate.Find(c.status(1).Problems))
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "ca.crl"), []byte("not a list"), 0o600))
+	time.Sleep(2 * secure.RefreshEvery)
+	require.Contains(t, health.BadCertificate.Find(c.status(1).Problems).GetMessage(), "ca.crl")
 }

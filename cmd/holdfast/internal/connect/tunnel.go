@@ -20,9 +20,9 @@ type view struct {
 	leaders []uint64
 }
 
-// checkTunnel fails if the endpoints lead to some nodes through a forwarded port or a load balancer,
-// while a leader cannot be reached at all. The client would wait for that leader in silence. Any
-// other trouble may pass, and is left to the client's timeout.
+// checkTunnel fails if the endpoints lead to some nodes through a forwarded port or a load
+// balancer, while a leader cannot be reached at all. The client would wait for that leader in
+// silence. Any other trouble may pass, and is left to the client's timeout.
 func (o *Options) checkTunnel(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, min(o.Timeout, 2*attemptTimeout))
 	defer cancel()
