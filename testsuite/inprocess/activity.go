@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"time"
 
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 )
@@ -30,6 +31,8 @@ type Activity struct {
 	// change the data, or destroy the cluster, so each Finale must check in what state it finds the
 	// nodes.
 	Finale func(ctx context.Context) error
+	// FinaleTime is added to the bound for a Finale that waits on purpose.
+	FinaleTime time.Duration
 	// Check runs at the very end, when all nodes are stopped, even after a violation.
 	Check func()
 }

@@ -178,7 +178,7 @@ func (c *Cluster) Describe() string {
 			fmt.Fprintf(&b, "%v is down, or does not respond\n", n)
 			continue
 		}
-		fmt.Fprintf(&b, "%v: level %d, table %d, %v %s %s %s\n", n, st.Level, st.TableVersion, st.Health, st.HealthReason, st.Refused, st.Failure)
+		fmt.Fprintf(&b, "%v: level %d, table %d, %v %s %s %s %v\n", n, st.Level, st.TableVersion, st.Health, st.HealthReason, st.Refused, st.Failure, st.Problems)
 		for _, g := range st.Groups {
 			fmt.Fprintf(&b, "  group %d: %s in term %d, leader %d, voters %v, last %d, commit %d, applied %d\n",
 				g.Group, g.Role, g.Term, g.LeaderNode, g.Voters, g.Last, g.Commit, g.Applied)

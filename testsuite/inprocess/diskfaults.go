@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -126,13 +127,8 @@ func (f *fault) damage(down bool, do func() string) {
 
 func bitRot(f *fault) {
 	running := f.Param&2 != 0
-	f.damage(!running, func() string {
-		if f.Param&1 != 0 {
-			f.node.Disk.AddHook(readLatency)
-			return f.node.Disk.FlipBit(engineDir, isTable, false)
-		}
-		return f.node.Disk.FlipBit(logDir, inLog, true)
-	})
+	unreadable := netsim.Derive(f.Plan.Seed, "inprocess/unreadable", uint64(f.At))%2 == 0
+	f.damage(!running, func() string { return f.node.spoil(f.Param&1 != 0, unreadable) })
 	f.Wait()
 	if running && f.Effects() > 0 {
 		f.node.Kill()
@@ -140,13 +136,27 @@ func bitRot(f *fault) {
 	f.revive(f.node)
 }
 
-// readLatency makes reads of tables take time. Pebble retries a compaction of a damaged table at
-// once, so without it virtual time would stand still.
-func readLatency(op memfs.Op, name string) error {
-	if op == memfs.OpRead && isTable(name) {
-		time.Sleep(10 * time.Microsecond)
+// spoil flips a bit of the engine's tables or of the log, or makes it unreadable. It returns the
+// name of the file, or "" if there is none.
+func (n *Node) spoil(engine, unreadable bool) string {
+	spoil := n.Disk.FlipBit
+	if unreadable {
+		spoil = n.Disk.BadSector
 	}
-	return nil
+	if engine {
+		return spoil(engineDir, isTable, false)
+	}
+	return spoil(logDir, inLog, true)
+}
+
+// Damage is like the fault bit-rot on a running node, but regardless of the other nodes. It returns
+// the name of the damaged file, or "".
+func (n *Node) Damage(engine, unreadable bool) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	name := n.spoil(engine, unreadable)
+	n.damaged = n.damaged || name != ""
+	return name
 }
 
 // fuse cuts the power just before the count-th operation that counts.

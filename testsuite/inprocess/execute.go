@@ -304,27 +304,31 @@ func (e *execution) play(ctx context.Context, n *nemesis, faults *scenario.Execu
 		e.Backup = e.workloads.Export()
 	})
 	for _, a := range e.activities {
-		e.bounded(ctx, a.name, a.Finale)
+		e.within(ctx, e.RecoveryBound()+a.FinaleTime, a.name, a.Finale)
 	}
 }
 
 // bounded runs a step that must succeed in a healed cluster, unless the run was aborted.
 func (e *execution) bounded(whole context.Context, name string, step func(context.Context) error) {
+	e.within(whole, e.RecoveryBound(), name, step)
+}
+
+func (e *execution) within(whole context.Context, bound time.Duration, name string, step func(context.Context) error) {
 	if step == nil || whole.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(whole, e.RecoveryBound())
+	ctx, cancel := context.WithTimeout(whole, bound)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- step(ctx) }()
 	var err error
 	select {
 	case err = <-done:
-	case <-time.After(e.RecoveryBound() + stopTimeout):
+	case <-time.After(bound + stopTimeout):
 		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubble.Stacks())
 	}
 	if err != nil && whole.Err() == nil {
-		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, e.Cluster.Describe()))
+		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", bound, err, e.Cluster.Describe()))
 	}
 }
 

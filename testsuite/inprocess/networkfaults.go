@@ -182,5 +182,22 @@ func (r *Run) Block(rejects bool, selected func(from, to *Node) bool) {
 	})
 }
 
-// Unblock undoes Block.
+// LoseLargeWrites makes the links between some nodes of a healed cluster and the other nodes drop
+// full-size packets.
+func (r *Run) LoseLargeWrites(lossy []*Node) {
+	const packet = 1400
+	isAt := func(address netip.Addr) func(*Node) bool { return func(n *Node) bool { return n.IP == address } }
+	joins := func(a, b netip.Addr) bool {
+		return slices.ContainsFunc(lossy, isAt(a)) && slices.ContainsFunc(r.Cluster.Nodes, isAt(b))
+	}
+	r.Net.SetLinks(func(route memnet.Route) memnet.Link {
+		link := CalmLink
+		if route.From != route.To && (joins(route.From, route.To) || joins(route.To, route.From)) {
+			link.MaxWrite = packet
+		}
+		return link
+	})
+}
+
+// Unblock undoes Block and LoseLargeWrites.
 func (r *Run) Unblock() { r.Net.SetLinks(func(memnet.Route) memnet.Link { return CalmLink }) }

@@ -26,8 +26,8 @@ var oracles = slices.Concat(outside, []string{
 // ShellOracles are the oracles that only in-process and live runs have. They are spelled out here,
 // because the simulation's hunter must not link their packages.
 var ShellOracles = []string{
-	"connections", "cut-off", "dialog", "etcd", "hot-keys", "leaks", "ledger", "outcomes", "permissions", "range-deletes",
-	"redis", "restart", "scans", "settings", "shutdown", "store", "timer", "waiting",
+	"connections", "cut-off", "dialog", "etcd", "honesty", "hot-keys", "leaks", "ledger", "outcomes", "permissions",
+	"range-deletes", "redis", "restart", "scans", "self-harm", "settings", "shutdown", "store", "timer", "waiting",
 }
 
 // workloadOracles returns the oracles of the workloads that are not listed in outside.

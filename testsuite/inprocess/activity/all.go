@@ -8,8 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions"
 )
 
-// All returns the activities of drawn runs, in the order of their hooks. The recovery comes last,
-// because it destroys the cluster.
+// All returns the activities of drawn runs, in the order of their hooks. A run has at most one of
+// the last two, because they destroy the cluster.
 func All() []inprocess.NamedActivity {
 	return []inprocess.NamedActivity{
 		{Name: "leaks", New: connections.NewAbandonedCalls},
@@ -30,6 +30,7 @@ func All() []inprocess.NamedActivity {
 		{Name: "offline-check", New: operations.NewOfflineCheck},
 		{Name: "permissions", New: permissions.New},
 		{Name: "verification", New: operations.NewVerification},
+		{Name: "lasting-faults", New: operations.NewLastingFaults},
 		{Name: "recovery", New: operations.NewLostMajority},
 	}
 }

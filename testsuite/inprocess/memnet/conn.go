@@ -30,9 +30,15 @@ type stream struct {
 	finished bool
 }
 
-// settle lets the segments that are due arrive, unless the link is blocked.
+// held reports whether the link holds back the next segment that has not arrived.
+func (s *stream) held() bool {
+	most := s.route.MaxWrite
+	return s.route.Blocked || most > 0 && s.arrived < len(s.segments) && len(s.segments[s.arrived].data) > most
+}
+
+// settle lets the segments that are due arrive, unless they are held.
 func (s *stream) settle(now time.Time) {
-	for !s.route.Blocked && s.arrived < len(s.segments) && !s.segments[s.arrived].due.After(now) {
+	for !s.held() && s.arrived < len(s.segments) && !s.segments[s.arrived].due.After(now) {
 		s.arrived++
 	}
 }
@@ -116,7 +122,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		case c.owner.paused && !c.resetSeen:
 		case c.in.arrived > 0:
 			return c.take(p)
-		case len(c.in.segments) > 0 && !c.in.route.Blocked:
+		case len(c.in.segments) > 0 && !c.in.held():
 			next = c.in.segments[0].due
 		}
 		c.reading.wait(now, next, timeout)
@@ -197,7 +203,7 @@ func (c *conn) checkReset(now time.Time) time.Time {
 	switch {
 	case s.arrived == len(s.segments):
 		return now
-	case s.route.Blocked:
+	case s.held():
 		return time.Time{}
 	}
 	return s.last
@@ -207,10 +213,19 @@ func (c *conn) checkReset(now time.Time) time.Time {
 // Otherwise it returns when that would be the case, or zero.
 func (c *conn) checkTimeout(now time.Time) time.Time {
 	s, limit := c.out, c.net.options.UserTimeout
-	if limit == 0 || c.failure != nil || !s.route.Blocked && !c.peer.owner.machine.off || s.arrived == len(s.segments) {
+	first := s.arrived
+	if !s.route.Blocked && !c.peer.owner.machine.off {
+		if s.route.MaxWrite == 0 {
+			return time.Time{}
+		}
+		for first < len(s.segments) && len(s.segments[first].data) <= s.route.MaxWrite {
+			first++
+		}
+	}
+	if limit == 0 || c.failure != nil || first == len(s.segments) {
 		return time.Time{}
 	}
-	at := s.segments[s.arrived].due.Add(limit)
+	at := s.segments[first].due.Add(limit)
 	if now.Before(at) {
 		return at
 	}
@@ -248,7 +263,7 @@ func (c *conn) send(data []byte, now time.Time) {
 	if gone := c.peer.closed || c.peer.failure != nil; gone && !r.Blocked {
 		c.peer.sendReset()
 	}
-	if r.Blocked || c.peer.owner.machine.off {
+	if r.Blocked || r.MaxWrite > 0 || c.peer.owner.machine.off {
 		c.reading.changed.Broadcast() // to watch for the timeout
 	}
 }

@@ -20,6 +20,9 @@ type Link struct {
 	Blocked bool
 	// Rejects makes a blocked link reset connections and refuse new ones, as a firewall does.
 	Rejects bool
+	// MaxWrite, unless it is 0, holds back a larger write and all that follows it on its connection,
+	// as a path does that drops full-size packets.
+	MaxWrite int
 	// Break is the probability that a write breaks its connection. Nothing, a part or all of the
 	// write is delivered, although the write succeeds.
 	Break float64

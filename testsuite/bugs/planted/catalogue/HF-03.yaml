@@ -8,5 +8,5 @@ specification:
 edits:
   - package: kv/replica
     func: Replica.Turn
-    old: 'r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead())'
+    old: 'r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead() || now < r.stuck.yieldUntil)'
     new: 'r.machineHangs(now)'

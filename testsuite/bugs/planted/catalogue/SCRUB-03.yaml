@@ -2,11 +2,10 @@ id: SCRUB-03
 title: two nodes with damage in cold data both discard all their data
 origin: own
 source: "Holdfast e9417378"
-directed:
-  package: ./kv/server
-  run: TestTwoDamagedNodesKeepTheirMajority
+testbed: in-process
+oracles: [self-harm]
 edits:
   - package: kv/health
-    func: isSound
-    old: 'p.State == Damaged ||'
-    new: ''
+    func: whyUnsound
+    old: 'has(Damaged)'
+    new: 'false'

@@ -7,6 +7,6 @@ directed:
   run: TestAStateOlderThanItsSnapshotIsRejected
 edits:
   - package: kv/machine
-    func: Open
-    old: 'if m.store.meta.index < m.installed.Index {'
-    new: 'if m.store.meta.index > m.store.meta.index {'
+    func: Machine.load
+    old: 'index < record.installed.Index'
+    new: 'false'

@@ -9,7 +9,7 @@ specification:
   reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/replica
-    func: Compactor.compactTo
+    func: Compactor.compactLog
     old: 'c.raft.Compact(min(index, c.raft.Applied()))'
     new: 'c.raft.Compact(c.raft.Commit())'
   - package: raft

@@ -1,0 +1,12 @@
+id: SCRUB-12
+title: an I/O error of a read is not taken for damage
+origin: own
+source: "Holdfast 18c535b9"
+directed:
+  package: ./kv/server
+  run: TestColdDamageIsFoundAndRepaired
+edits:
+  - package: kv/env
+    func: IsUnreadable
+    old: 'errors.Is(path.Err, syscall.EIO) ||'
+    new: ''
