@@ -43,9 +43,7 @@ type lasting struct {
 // stopped nodes. It leaves the cluster in any state.
 func NewLastingFaults(r *inprocess.Run) *inprocess.Activity {
 	l := &lasting{run: r, random: r.Stream("lasting")}
-	s := &r.Plan.Settings
-	realistic := !s.NoCheckQuorum && !s.NoPreVote && !r.Plan.Has(plan.HangDisk)
-	if !realistic || r.Plan.Nodes < 3 || r.Plan.Restored != nil || LosesMajority(r) {
+	if r.Plan.Has(plan.HangDisk) || r.Plan.Nodes < 3 || r.Plan.Restored != nil || LosesMajority(r) {
 		return nil
 	}
 	return &inprocess.Activity{Finale: l.play, FinaleTime: lastingTime}
@@ -132,7 +130,11 @@ func (l *lasting) injectFaults(ctx context.Context) {
 	}
 	victims = victims[:plan.Pick(l.random, 1, 2, 2, 2, 3)]
 	// Two faults of one kind are more likely to interact than two of different kinds.
-	kinds := []func(*inprocess.Node){l.damage, l.damage, l.damage, l.loseLargeMessages, l.loseLargeMessages, l.stop, l.fill}
+	kinds := []func(*inprocess.Node){l.damage, l.damage, l.damage, l.damage, l.stop, l.fill}
+	// Without these features, a node with bad links may keep deposing leaders, or keep leading.
+	if s := &r.Plan.Settings; !s.NoCheckQuorum && !s.NoPreVote {
+		kinds = append(kinds, l.loseLargeMessages, l.loseLargeMessages, l.loseLargeMessages)
+	}
 	usual := plan.Pick(l.random, kinds...)
 	for _, n := range victims {
 		plan.Pick(l.random, usual, plan.Pick(l.random, kinds...))(n)
