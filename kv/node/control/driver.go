@@ -138,9 +138,8 @@ func (d *Driver) activeIn(term uint64) bool { return d.active() && d.term == ter
 // takeOver makes this node the driver for a term.
 func (d *Driver) takeOver(now env.Instant, term uint64) {
 	cfg := d.cfg.Sharding.Driver
-	if d.cfg.Start == StartBootstrap {
-		cfg.Expect = len(d.cfg.Members)
-	}
+	// An initial member that has lost its disk must also wait for the others.
+	cfg.Expect = len(d.cfg.Members)
 	cfg.ExpectFor = expectFor(&cfg, now.Sub(d.started))
 	d.planner, d.term, d.stale = placement.New(cfg, now), term, true
 	d.reported, d.since, d.firstTable = map[uint64]placement.Node{}, now, d.dir.TableVersion()
