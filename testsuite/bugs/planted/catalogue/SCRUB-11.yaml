@@ -2,8 +2,9 @@ id: SCRUB-11
 title: a node that starts with damage discards its data without asking
 origin: own
 source: "Holdfast 18c535b9"
-testbed: in-process
-oracles: [self-harm]
+directed:
+  package: ./kv/server
+  run: TestANodeWithADamagedLogWaitsForTheOthers
 edits:
   - package: kv/server
     func: Server.whyKeepAtStart

@@ -47,8 +47,8 @@ type canary struct {
 	tried       int
 
 	mu sync.Mutex
-	// served is when a write last got a response from the state machine, or when the canary began.
-	// steadySince is since when none has failed.
+	// served is when a write last succeeded or was rejected for lack of space, or when the canary
+	// began. steadySince is since when none has failed.
 	served, steadySince time.Time
 	lastError           error
 	// available and unavailable are when the statuses last said so.
@@ -139,8 +139,10 @@ func (cs *canaries) call(whole context.Context, c *canary) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case err == nil || errors.Is(err, client.ErrNoSpace):
+	case err == nil:
 		c.served = time.Now()
+	case errors.Is(err, client.ErrNoSpace): // That is a proper response, but shows no commit.
+		c.served, c.steadySince = time.Now(), time.Now()
 	case whole.Err() == nil:
 		c.steadySince, c.lastError = time.Now(), err
 	}

@@ -70,7 +70,7 @@ func (l *lasting) play(ctx context.Context) error {
 		}
 		voters = l.settledVoters()
 	}
-	l.injectFaults(ctx)
+	l.injectFaults(ctx, plan.Pick(l.random, canaries.all...).group)
 
 	watching, end := context.WithTimeout(ctx, lastingTime)
 	defer end()
@@ -120,24 +120,26 @@ func (l *lasting) settledVoters() map[uint64][]uint64 {
 	return voters
 }
 
-// injectFaults gives one to three nodes a fault each. Leaders are the likeliest victims.
-func (l *lasting) injectFaults(ctx context.Context) {
+// injectFaults gives one to three nodes a fault each. The first is usually the leader of a group
+// that a canary watches.
+func (l *lasting) injectFaults(ctx context.Context, watched uint64) {
 	r := l.run
 	victims := slices.Clone(l.members)
 	l.random.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
-	if at := slices.Index(victims, r.Cluster.Leader(plan.Pick(l.random, r.Cluster.Groups()...))); at >= 0 && l.random.IntN(3) > 0 {
+	if at := slices.Index(victims, r.Cluster.Leader(watched)); at >= 0 && l.random.IntN(4) > 0 {
 		victims[0], victims[at] = victims[at], victims[0]
 	}
-	victims = victims[:plan.Pick(l.random, 1, 2, 2, 2, 3)]
-	// Two faults of one kind are more likely to interact than two of different kinds.
-	kinds := []func(*inprocess.Node){l.damage, l.damage, l.damage, l.damage, l.stop, l.fill}
+	victims = victims[:plan.Pick(l.random, 1, 1, 2, 2, 2, 2, 3)]
 	// Without these features, a node with bad links may keep deposing leaders, or keep leading.
-	if s := &r.Plan.Settings; !s.NoCheckQuorum && !s.NoPreVote {
-		kinds = append(kinds, l.loseLargeMessages, l.loseLargeMessages, l.loseLargeMessages)
+	toleratesBadLinks := !r.Plan.Settings.NoCheckQuorum && !r.Plan.Settings.NoPreVote
+	first := plan.Pick(l.random, l.damage, l.damage, l.damage, l.damage, l.stop, l.fill)
+	kinds := []func(*inprocess.Node){l.damage, l.damage, l.damage, l.stop, l.fill}
+	if toleratesBadLinks && l.random.IntN(3) > 0 {
+		first, kinds = l.loseLargeMessages, []func(*inprocess.Node){l.damage, l.stop, l.stop, l.fill, l.loseLargeMessages}
 	}
-	usual := plan.Pick(l.random, kinds...)
-	for _, n := range victims {
-		plan.Pick(l.random, usual, plan.Pick(l.random, kinds...))(n)
+	first(victims[0])
+	for _, n := range victims[1:] {
+		plan.Pick(l.random, kinds...)(n)
 	}
 	// One node may find its damage long before the others.
 	switch n := plan.Pick(l.random, victims...); {
