@@ -104,7 +104,7 @@ func TestOldNodesAreNamedAsTheReason(t *testing.T) {
 	require.Equal(t, []any{kvpb.OpKind_LEASED_PUT, uint64(1), uint64(0)}, []any{op.Kind, op.TtlMs, op.Lease})
 	for text, q := range map[string]*RestoreRequest{
 		"a restore only has PUT operations with a version, and without a condition": restorerOfOne(7).Put([]*kvpb.Op{op})[0],
-		"request kind 15 is not known":                                              restorerOfOne(0).RaiseVersions(9)[0],
+		"request kind 15 is not known": restorerOfOne(0).RaiseVersions(9)[0],
 	} {
 		done, reason, message := q.Answered(&kvpb.Response{Code: kvpb.Code_INVALID, Message: text})
 		require.True(t, done)

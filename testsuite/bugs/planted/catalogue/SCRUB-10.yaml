@@ -2,10 +2,9 @@ id: SCRUB-10
 title: a read that meets damage makes the node discard its data
 origin: own
 source: "Holdfast 18c535b9"
-testbed: in-process
-oracles: [self-harm]
-specification:
-  class: not-safety
+directed:
+  package: ./kv/server
+  run: TestAReadThatMeetsDamageGoesElsewhere
 edits:
   - package: kv/node
     func: runState.ReadFailed
