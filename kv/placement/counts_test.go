@@ -23,15 +23,21 @@ func TestCountsShowWhatIsMissing(t *testing.T) {
 		maps.DeleteFunc(c.Nodes, func(_ Health, n int) bool { return n == 0 })
 		return c.Groups, c.Nodes
 	}
-	r.leads(3, MetaGroup, 2, 1, voters(1, 2, 3))
+	// A leader that has applied its log is idle, and not stuck.
+	idle := func(x *ReplicaReport) { x.Index = x.Members[0].Match }
+	idle(r.leads(3, MetaGroup, 2, 1, voters(1, 2, 3)))
 	r.report(1, 2, 3)
 	groups, _ := counts()
 	require.Equal(t, map[Phase]int{PhaseCreating: 2, PhaseOK: 1}, groups)
 	r.put(1, 1, 1, 2)
 	r.put(2, 1, 2, 1)
-	r.leads(1, 1, 2, 1, voters(1, 2))
-	r.leads(2, 2, 2, 1, voters(1, 2))
+	idle(r.leads(1, 1, 2, 1, voters(1, 2)))
+	waiting := r.leads(2, 2, 2, 1, voters(1, 2))
 	r.pass(5, 1, 2, 3)
+	groups, _ = counts()
+	require.Equal(t, map[Phase]int{PhaseOK: 2, PhaseUnavailable: 1}, groups, "a leader is stuck")
+	idle(waiting)
+	r.pass(1, 1, 2, 3)
 	groups, nodes := counts()
 	require.Equal(t, map[Phase]int{PhaseOK: 3}, groups)
 	require.Equal(t, map[Health]int{HealthUp: 3}, nodes)

@@ -41,7 +41,7 @@ func TestMetricsOfFollowersAreWhatTheirLeaderHears(t *testing.T) {
 		return got
 	}
 	require.Equal(t, map[string]float64{
-		"holdfast_groups_led": 2, "holdfast_groups_held": 3, "holdfast_groups_leaderless": 1, "holdfast_groups_restoring": 1,
+		"holdfast_groups_led": 2, "holdfast_groups_held": 3, "holdfast_groups_leaderless": 1, "holdfast_groups_restoring": 1, "holdfast_groups_stuck": 0,
 		"holdfast_feature_level": 2, "holdfast_feature_level_supported": 3, "holdfast_follower_lag_entries 2": 0, "holdfast_follower_lag_entries 3": 30,
 		"holdfast_follower_unreachable_replicas 2": 0, "holdfast_follower_unreachable_replicas 3": 2,
 	}, gather())

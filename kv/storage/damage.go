@@ -36,6 +36,8 @@ func (p *Pebble) backgroundError(err error) {
 	err = workError(err)
 	switch {
 	case errors.Is(err, errNoRoom):
+	case errors.Is(err, env.ErrCorrupt) && p.reclaimer.ctx.Err() != nil:
+		// The engine is closing, and nothing pauses Pebble's last attempts.
 	case errors.Is(err, env.ErrCorrupt):
 		p.opts.OnDamage(fmt.Errorf("storage: background work in %s: %w", p.dir, err))
 		if calledFrom(").collectTableStats") { // The other callers hold Pebble's mutex.

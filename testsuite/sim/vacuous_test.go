@@ -41,7 +41,7 @@ func suited(kind plan.FaultKind) *plan.Plan {
 	case plan.Misdirect:
 		fault.Param = -512
 	case plan.Throttle:
-		fault.Param = 1000 // so that messages queue even if there are few
+		fault.Param, p.Limits = 1000, nil // so that messages queue even if there are few
 	case plan.SlowProcess:
 		fault.Param = 1000
 	case plan.SlowSnapshot, plan.StallSnapshot:

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/connections"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/etcdapi"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/operations"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/activity/permissions"
 )
 
@@ -22,5 +23,6 @@ func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 		permissions.Oracle, inprocess.OracleSettings, inprocess.OracleShutdown,
 		inprocess.OracleLeaks, connections.OracleRestart, inprocess.OracleTimer,
 		connections.OracleConnections, connections.OracleCutOff, dialog.OracleWaiting,
+		operations.OracleHonesty, operations.OracleSelfHarm,
 	}, planted.ShellOracles)
 }
