@@ -57,11 +57,10 @@ func (a *applyLanes) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
 // as the interval between calls, of which at most maxGap counts. After a longer one the node itself
 // was paused, and has not yet learned what its lanes have finished meanwhile.
 func (a *applyLanes) stuckFor(now env.Instant, maxGap time.Duration) time.Duration {
-	a.stuck += min(now.Sub(a.checked), maxGap)
-	a.checked = now
 	if a.progressed || slices.Contains(a.busy, 0) {
-		a.progressed = false
-		a.stuck = 0
+		a.progressed, a.stuck, a.checked = false, 0, now
+	} else {
+		a.stuck, a.checked = a.stuck+min(now.Sub(a.checked), maxGap), now
 	}
 	return a.stuck
 }

@@ -240,8 +240,8 @@ func (r *Replica) startApply(now env.Instant) {
 		return
 	}
 	if r.halt.damage != nil {
-		r.applyDelay.until = env.Never
 		r.startReload(now)
+		r.applyDelay.until = r.halt.reloadAt
 		return
 	}
 	if r.nothingToApply() {

@@ -58,14 +58,6 @@ func (r *Replica) dropRequests() {
 	r.reads.drop(r.reads.ready(r.raft.LastIndex(), nil), Unreadable)
 }
 
-// reloadDeadline returns when startReload is due.
-func (r *Replica) reloadDeadline() env.Instant {
-	if r.halt.damage == nil || r.applying {
-		return env.Never
-	}
-	return r.halt.reloadAt
-}
-
 // startReload loads the state machine of a halted replica again when that is due. A Raft snapshot
 // does not wait, because the group may need this replica to store the entries after it.
 func (r *Replica) startReload(now env.Instant) {

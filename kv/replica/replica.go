@@ -213,7 +213,7 @@ func (r *Replica) Deadline() env.Instant {
 	}
 	return min(env.Instant(r.raft.Deadline()), r.applyDelay.deadline(r.applying), r.sender.deadline(), r.receiver.deadline(),
 		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active() || r.halt.damage != nil), r.lockWait.deadline(),
-		r.digester.deadline(), r.reloadDeadline())
+		r.digester.deadline())
 }
 
 // Tick advances the time.
@@ -307,7 +307,9 @@ func (r *Replica) Turn(now env.Instant) {
 	r.startApply(now)
 	r.watches.Turn(now)
 	r.compactor.startFlush()
-	r.watchProgress(now)
+	if now >= r.stuck.nextCheck {
+		r.watchProgress(now)
+	}
 	r.raft.SetUnfit(r.health.Stalled() || r.machineHangs(now) || r.membership.tooFullToLead() || now < r.stuck.yieldUntil)
 	r.raft.SetWriteLatency(r.health.QuorumWriteLatency(now, r.voterNodes))
 }

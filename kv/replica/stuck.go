@@ -12,6 +12,9 @@ import (
 // does not campaign.
 const yieldTimeouts = 10
 
+// watchInterval keeps the watch out of most turns of a busy replica.
+const watchInterval = 50 * time.Millisecond
+
 // stuckWatch notices a leader that completes no write (HEALTH-9). Its heartbeats may still get
 // responses, so the Raft core sees nothing wrong.
 type stuckWatch struct {
@@ -30,6 +33,7 @@ type stuckWatch struct {
 	late bool
 	// The replica is unfit to lead until yieldUntil.
 	yieldUntil env.Instant
+	nextCheck  env.Instant
 }
 
 func (w *stuckWatch) waited(now env.Instant) time.Duration {
@@ -59,15 +63,17 @@ func (w *stuckWatch) observe(now env.Instant, applied, last uint64) {
 
 // Stuck reports whether the replica leads, but cannot complete writes.
 func (r *Replica) Stuck(now env.Instant) bool {
-	return r.runningLeader() && (r.halt.damage != nil || r.stuck.isStuck(now))
+	pending := r.raft.LastIndex() > r.applied
+	return r.runningLeader() && (r.halt.damage != nil || pending && r.stuck.isStuck(now))
 }
 
-// watchProgress must be called in each turn, after the proposals.
+// watchProgress must be called in each turn from nextCheck on, after the proposals.
 func (r *Replica) watchProgress(now env.Instant) {
 	w, last := &r.stuck, r.applied
 	if r.raft.Role() == raft.Leader {
 		last = r.raft.LastIndex()
 	}
+	w.nextCheck = now.Add(watchInterval)
 	w.observe(now, r.applied, last)
 	if w.waited(now) < health.TestLinksAfter || r.raft.Commit() > r.applied {
 		return
