@@ -32,7 +32,7 @@ var (
 		PlacedGroup.copies PlacedGroup.behind PlacedGroup.bytes_done PlacedGroup.bytes_total`)
 	// optionalFields depend on the settings, on the data, or on the role of a node.
 	optionalFields = strings.Fields(`
-		NodeStatus.sharded NodeStatus.table_version NodeStatus.groups NodeStatus.scrub Security ScrubStatus KeyCount KeyspaceList.all
+		NodeStatus.sharded NodeStatus.table_version NodeStatus.groups NodeStatus.group_count NodeStatus.scrub Security ScrubStatus KeyCount KeyspaceList.all
 		KeyspaceUsage DiskUsage EtcdPort.confirmed EtcdPort.certificate_expires
 		GroupStatus.group GroupStatus.sessions GroupStatus.peers GroupStatus.config_index GroupStatus.snap_index GroupStatus.log_bytes
 		GroupStatus.lease GroupStatus.generation GroupStatus.restore_id GroupStatus.key_count GroupStatus.keyspaces GroupStatus.digest
