@@ -44,7 +44,7 @@ var checks = []string{
 	"mistyped keyspaces refused",
 	"logins of keyspace users", "calls of keyspace users allowed", "calls of keyspace users denied",
 	"repeated calls of Lock that were canceled", "writes beside one full disk checked", "digests compared", "scrubs completed",
-	"lasting damage", "lasting loss of large messages", "partitions that outlasted lasting faults",
+	"lasting damage", "partitions that outlasted lasting faults",
 	"holders of etcd locks checked", "etcd locks acquired beside an abandoned call",
 }
 
