@@ -5,6 +5,8 @@ source: "Holdfast 18c535b9"
 directed:
   package: ./kv/server
   run: TestAReadThatMeetsDamageGoesElsewhere
+specification:
+  class: not-safety
 edits:
   - package: kv/node
     func: runState.ReadFailed
