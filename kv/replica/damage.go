@@ -40,7 +40,7 @@ func (r *Replica) cannotApply(err error) {
 	r.node.ReadFailed(err)
 }
 
-// disown halts the replica for good, because its state is wrong.
+// disown halts the replica permanently, because its state is wrong.
 func (r *Replica) disown(damage error) {
 	r.halt = halt{damage: damage, reloadAt: env.Never}
 	r.node.ReadFailed(damage)

@@ -21,7 +21,7 @@ type HashChecker struct {
 
 // hashHost sends state hashes, and stops the node if they differ.
 type hashHost interface {
-	// Disown halts the replica for good.
+	// Disown halts the replica permanently.
 	Disown(damage error)
 	SendHash(to raft.ReplicaID, index, hash uint64)
 	Fail(err error)

@@ -160,12 +160,12 @@ func (l *lasting) damage(n *inprocess.Node) {
 	if name == "" {
 		name = n.Damage(false, unreadable)
 	}
-	l.run.Logf("%v: %s is damaged for good (unreadable: %t)", n, name, unreadable)
+	l.run.Logf("%v: %s is permanently damaged (unreadable: %t)", n, name, unreadable)
 	l.run.Count("lasting damage", 1)
 }
 
 func (l *lasting) loseLargeMessages(n *inprocess.Node) {
-	l.run.Logf("%v loses large messages for good", n)
+	l.run.Logf("%v permanently loses large messages", n)
 	l.lossy, l.unusable = append(l.lossy, n), append(l.unusable, n)
 	l.run.LoseLargeWrites(l.lossy)
 	l.run.Count("lasting loss of large messages", 1)
@@ -177,7 +177,7 @@ func (l *lasting) stop(n *inprocess.Node) {
 }
 
 func (l *lasting) fill(n *inprocess.Node) {
-	l.run.Logf("the disk of %v is full for good", n)
+	l.run.Logf("the disk of %v is permanently full", n)
 	l.unusable = append(l.unusable, n)
 	n.Disk.ReportUsage(0, inprocess.RoomyDisk)
 }
