@@ -140,7 +140,7 @@ type countedCreations struct {
 }
 
 func (f countedCreations) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if f.count.Add(1) > 50 {
+	if f.count.Add(1) > 1000 {
 		time.Sleep(time.Second)
 	}
 	return f.FS.Create(name, category)
