@@ -73,8 +73,10 @@ func (r *Replica) watchProgress(now env.Instant) {
 	if r.raft.Role() == raft.Leader {
 		last = r.raft.LastIndex()
 	}
-	w.nextCheck = now.Add(watchInterval)
 	w.observe(now, r.applied, last)
+	if !w.isStuck(now) { // Otherwise the next turn must notice that a write has completed.
+		w.nextCheck = now.Add(watchInterval)
+	}
 	if w.waited(now) < health.TestLinksAfter || r.raft.Commit() > r.applied {
 		return
 	}
