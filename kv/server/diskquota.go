@@ -7,7 +7,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/health"
+	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
 const (
@@ -18,12 +20,19 @@ const (
 	// probe takes, since each of them may write more than the reserve.
 	minProbePause = 10 * time.Second
 	probeRest     = 20
+	// The node's files are measured again when statfs has changed by resizeBytes.
+	resizeBytes = 1 << 20
 )
 
 // hiddenQuota shares the result of the last probe among goroutines.
 type hiddenQuota struct {
+	// ownSize returns the size of the node's files.
+	ownSize func() (uint64, error)
+
 	mu     sync.Mutex
 	probed health.Quota
+	// sized is the state of the disk when ownSize was last called.
+	sized health.DiskState
 	// probing is set while the probe takes space itself. last is the result of correct before that.
 	probing bool
 	last    uint64
@@ -33,10 +42,29 @@ type hiddenQuota struct {
 func (q *hiddenQuota) correct(reported uint64) uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.probing || !q.probed.Found {
-		q.last = q.probed.Writable(reported)
+	if q.probing && q.probed.Found {
+		return q.last
 	}
+	if change := max(reported, q.sized.Reported) - min(reported, q.sized.Reported); q.probed.Found && change >= resizeBytes {
+		q.resize(reported)
+	}
+	q.last = q.probed.Writable(health.DiskState{Reported: reported, Own: q.sized.Own})
 	return q.last
+}
+
+// resize measures the node's files. It keeps their last size if that fails.
+func (q *hiddenQuota) resize(reported uint64) {
+	q.sized.Reported = reported
+	if own, err := q.ownSize(); err == nil {
+		q.sized.Own = own
+	}
+}
+
+// mayBeProbe reports whether a write may have failed because a probe has filled the quota.
+func (q *hiddenQuota) mayBeProbe(err error) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return datadir.IsFull(err) && (q.probing || q.probed.Found)
 }
 
 func (q *hiddenQuota) isFound() bool {
@@ -56,10 +84,14 @@ func (q *hiddenQuota) record(room, wanted, reported uint64) (changed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	before := q.probed
-	q.probed = q.probed.Probed(room, wanted, reported)
-	q.last = q.probed.Writable(reported)
+	q.resize(reported)
+	q.probed = q.probed.Probed(room, wanted, q.sized)
+	q.last = q.probed.Writable(q.sized)
 	return q.probed.Found != before.Found
 }
+
+// dataFiles returns the file system for the log and the engine, whose writes outlast a probe.
+func (s *Server) dataFiles() env.FS { return storage.WithRetries(s.cfg.FS, s.space.quota.mayBeProbe) }
 
 // atQuota reports whether a write fails although statfs shows free space.
 func (s *Server) atQuota() bool {

@@ -2,6 +2,8 @@ package server
 
 import (
 	"fmt"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -147,6 +149,44 @@ func TestANodeAtAHiddenQuotaStartsAgain(t *testing.T) {
 			info, err := disk.Mount().Stat(d.servers[1].cfg.Dir + "/" + datadir.BallastFile)
 			return err == nil && info.Size() == smallDisk/4
 		})
+	})
+}
+
+// The probes fill the quota, and the file system loses space that does not count against it.
+func TestANodeBelowAHiddenQuotaKeepsServing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		d := onSmallDisks(t, 1, 0, 4*smallDisk)
+		disk, probe := d.disks[1], d.servers[1].cfg.Dir+"/PROBE"
+		require.True(t, d.write("client", 1))
+		d.kill(1)
+		disk.ReportUsage(3*smallDisk, 4*smallDisk)
+		disk.SetCapacity(disk.Used())
+		d.start(1, false)
+		d.reconnect()
+		disk.SetCapacity(disk.Used() + smallDisk + smallDisk/3)
+		d.withinAMinute("writes resume", func() bool { return d.write("client", 1) })
+
+		// The log's writes fail for as long as the file of a probe takes to go away.
+		var filled atomic.Bool
+		var failed atomic.Int64
+		disk.AddHook(func(op memfs.Op, name string) error {
+			switch {
+			case op == memfs.OpRemove && name == probe:
+				filled.Store(true)
+				time.Sleep(time.Second)
+				filled.Store(false)
+			case op == memfs.OpWrite && filled.Load():
+				failed.Add(1)
+				return syscall.EDQUOT
+			}
+			return nil
+		})
+		disk.ReportUsage(2*smallDisk, 4*smallDisk)
+		for range 60 {
+			time.Sleep(time.Second / 2)
+			require.True(t, d.write("client", 1))
+		}
+		require.Positive(t, failed.Load(), "no write has met a probe")
 	})
 }
 

@@ -172,7 +172,7 @@ func (s *Server) openData() (err error) {
 		initialMembers = nil
 	}
 	s.dir, err = datadir.Open(datadir.Options{
-		FS: s.cfg.FS, Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
+		FS: s.dataFiles(), Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
 		Identity: datadir.Identity{
 			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, InitialMembers: initialMembers,
 			Sharded: s.cfg.Partitions > 0, Level: cmp.Or(s.cfg.Tuning.MaxLevel, feature.MaxLevel),
@@ -255,7 +255,7 @@ func (s *Server) newRowCache() *rowcache.Cache {
 // after this one was set aside.
 func (s *Server) openEngine(dir string) (env.Engine, error) {
 	var engine *storage.Pebble
-	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
+	engine, err := storage.OpenPebble(dir, s.dataFiles(), storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
 		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
 		Reserve: s.space.reserve, CorrectFree: s.space.quota.correct, OnApply: s.space.applied,

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/etcd/snapfile"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/server/usage"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
@@ -60,6 +61,7 @@ func (s *Server) planSpace() error {
 	}
 	s.space.measurable = true
 	s.space.wake = make(chan struct{}, 1)
+	s.space.quota.ownSize = func() (uint64, error) { return usage.DirSize(cfg.FS, cfg.Dir) }
 	if cfg.DiskReserve < 0 {
 		return nil
 	}
