@@ -60,12 +60,14 @@ func (l *lasting) play(ctx context.Context) error {
 	}
 	defer canaries.close()
 	if l.members = r.Cluster.DependentNodes(); len(l.members) < 3 {
+		r.Count("clusters too small for lasting faults", 1)
 		return nil
 	}
 	// A cluster that is still repairing itself has fewer failures to spare than its voters suggest.
 	var voters map[uint64][]uint64
 	for tries := 0; voters == nil; tries++ {
 		if tries == 10 || !sleep.For(ctx, samplePause) {
+			r.Count("clusters too unsettled for lasting faults", 1)
 			return nil
 		}
 		voters = l.settledVoters()
@@ -182,16 +184,16 @@ func (l *lasting) fill(n *inprocess.Node) {
 	n.Disk.ReportUsage(0, inprocess.RoomyDisk)
 }
 
-// scrub makes a node verify its files, and reports whether it has found damage.
-func (l *lasting) scrub(ctx context.Context, n *inprocess.Node) (damaged bool) {
+// scrub makes a node verify its files. It returns nil if the node does not respond in time.
+func (l *lasting) scrub(ctx context.Context, n *inprocess.Node) *kvpb.ScrubStatus {
 	conn, err := l.operator.Connect(n)
 	if err != nil {
-		return false
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	pass, _ := kvpb.NewClusterClient(conn).Scrub(ctx, &kvpb.ScrubRequest{})
-	return pass.GetDamage() != ""
+	return pass
 }
 
 // couldServe reports whether a majority of some voters can store entries, and one of them has no
@@ -227,16 +229,29 @@ func (l *lasting) supervise(ctx context.Context, n *inprocess.Node) {
 // requireIntactMajority checks that the groups of a node did not need the data that it had.
 func (l *lasting) requireIntactMajority(ctx context.Context, discarded *kvpb.NodeStatus) {
 	for _, g := range discarded.Groups {
-		intact := 0
+		if !slices.Contains(g.Voters, discarded.Node) {
+			continue
+		}
+		intact, silent := 0, 0
 		for _, id := range g.Voters {
 			n := l.run.Cluster.Node(int(id))
-			if id != discarded.Node && !slices.Contains(l.stopped, n) && !l.scrub(ctx, n) {
+			if id == discarded.Node || slices.Contains(l.stopped, n) {
+				continue
+			}
+			if pass := l.scrub(ctx, n); pass == nil {
+				silent++
+			} else if pass.Damage == "" {
 				intact++
 			}
 		}
-		if slices.Contains(g.Voters, discarded.Node) && intact <= len(g.Voters)/2 {
-			l.run.Report(verdict.Violationf(OracleSelfHarm, "discarded", "node %d has given up its data, although only %d of the voters %v of group %d have theirs intact",
-				discarded.Node, intact, g.Voters, g.Group))
+		switch half := len(g.Voters) / 2; {
+		case intact > half:
+			l.run.Count("intact majorities verified after a repair", 1)
+		case intact+silent > half:
+			l.run.Count("majorities that could not be verified after a repair", 1)
+		default:
+			l.run.Report(verdict.Violationf(OracleSelfHarm, "discarded", "node %d has given up its data, although at most %d of the voters %v of group %d have theirs intact",
+				discarded.Node, intact+silent, g.Voters, g.Group))
 			return
 		}
 	}
