@@ -44,8 +44,9 @@ type Session struct {
 	Recorder
 	Rand      *rand.Rand
 	Condition *Condition
-	// TransferTime is how long the network takes for the largest call, in addition to Patience.
-	TransferTime time.Duration
+	// TransferTime returns how long the network has needed for all its data so far. A call gets what
+	// that grows by, in addition to Patience. It may be nil under faults.
+	TransferTime func() time.Duration
 
 	ended atomic.Bool
 	mu    sync.Mutex
@@ -120,10 +121,12 @@ func (s *Session) Call(ctx context.Context, method string, call func(context.Con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !s.Condition.Faults {
-		patience := Patience + s.TransferTime
-		defer time.AfterFunc(patience, func() {
-			s.violate(OracleWaiting, "call", fmt.Sprintf("a call of %s has not ended within %v", method, patience))
-			cancel()
+		before := s.TransferTime()
+		defer time.AfterFunc(Patience, func() {
+			if transfer := s.TransferTime() - before; sleep.For(ctx, transfer) {
+				s.violate(OracleWaiting, "call", fmt.Sprintf("a call of %s has not ended within %v", method, Patience+transfer))
+				cancel()
+			}
 		}).Stop()
 	}
 	call(ctx)

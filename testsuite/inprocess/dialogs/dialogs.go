@@ -120,10 +120,10 @@ func converse(ctx context.Context, r *inprocess.Run) {
 	link := memnet.Link{Delay: inprocess.CalmLink.Delay, Jitter: plan.Pick(s, inprocess.CalmLink.Jitter, 2*time.Millisecond), Fragment: r.Variant.Fragment}
 	r.Net.SetLinks(func(memnet.Route) memnet.Link { return link })
 	c := &conversation{Run: r, session: &dialog.Session{Recorder: recorder{r}, Rand: s, Condition: calm}, script: r.Stream("dialogs/script")}
-	// The largest call writes 2 MiB through another node and reads them back, and a connection carries
-	// one buffer at a time.
-	const largestTransfer = 4 * 2 << 20
-	c.session.TransferTime = time.Duration(largestTransfer/r.Variant.Network.BufferBytes) * (link.Delay + link.Jitter/2)
+	c.session.TransferTime = func() time.Duration {
+		buffers := r.Net.Stats().Bytes / int64(r.Variant.Network.BufferBytes) // A connection carries one at a time.
+		return time.Duration(buffers) * (link.Delay + link.Jitter/2)
+	}
 	// Nodes that measure their disks take much longer to start.
 	c.measuresDisks = c.script.IntN(5) < 2
 	c.primary = c.newSite(ctx, "calm", r.Plan)

@@ -241,6 +241,7 @@ func (c *conn) send(data []byte, now time.Time) {
 		return
 	}
 	r.stats.Writes++
+	r.stats.Bytes += int64(len(data))
 	if r.Blocked {
 		r.stats.Blocked++
 	}

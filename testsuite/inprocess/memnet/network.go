@@ -32,8 +32,8 @@ type Link struct {
 
 // Stats counts what happened on links.
 type Stats struct {
-	// Connections counts the established connections, and Writes all writes to them.
-	Connections, Writes int64
+	// Connections counts the established connections, Writes all writes to them, and Bytes their data.
+	Connections, Writes, Bytes int64
 	// Blocked counts the writes and connection attempts that a blocked link held back or rejected.
 	Blocked int64
 	// Broken counts the connections that Link.Break broke, and TimedOut those that reached
@@ -45,6 +45,7 @@ func (s *Stats) add(o *Stats) {
 	s.Connections += o.Connections
 	s.Blocked += o.Blocked
 	s.Writes += o.Writes
+	s.Bytes += o.Bytes
 	s.Broken += o.Broken
 	s.TimedOut += o.TimedOut
 }
