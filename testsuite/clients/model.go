@@ -54,7 +54,7 @@ func (a *actor) predicted(f frontEnd, op client.Op, do func() reply) func() repl
 		span.End = kept.now()
 		_, isGo := f.(goFront)
 		switch {
-		case got.outcome != history.OK || !model.CanRecord(&op):
+		case got.outcome != history.OK || !model.CanRecord(&op) || got.inTransaction:
 			return got
 		case isGo && (got.Index != 0 || len(got.Items) > 0):
 		case op.Kind == client.KindGet && (!got.Found || got.Version != 0):

@@ -58,18 +58,21 @@ func (f redisFront) do(ctx context.Context, s *rand.Rand, op *client.Op) reply {
 		commands = append(commands, commandOf(s, &items[i]))
 	}
 	var replies []any
+	inTransaction := false
 	switch merged := mergeCommands(op); {
 	case merged != nil && s.IntN(2) == 0:
 		replies = spread(conn.send(ctx, merged)[0], len(items))
 		commands = slices.Repeat([]command{{merged[0][1:]}}, len(items)) // GET or SET
 	case (op.Kind == client.KindBatch || len(op.Items) == 0) && s.IntN(4) == 0:
-		replies = sendInLua(ctx, conn, items, commands)
+		replies, inTransaction = sendInLua(ctx, conn, items, commands), true
 	case op.Kind == client.KindBatch || len(op.Items) == 0 && s.IntN(8) == 0:
-		replies = spread(last(conn.send(ctx, inMulti(commands...)...)), len(items))
+		replies, inTransaction = spread(last(conn.send(ctx, inMulti(commands...)...)), len(items)), true
 	default:
 		replies = conn.send(ctx, commands...)
 	}
-	return f.replyOf(op, commands, replies)
+	got := f.replyOf(op, commands, replies)
+	got.inTransaction = inTransaction
+	return got
 }
 
 // mergeCommands returns the MGET or MSET for an operation on several keys, or nil.
