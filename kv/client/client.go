@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -102,6 +103,20 @@ func (c *Client) Endpoint(i int) string {
 		return ""
 	}
 	return c.addresses.list[i]
+}
+
+// knownAddresses returns the configured endpoints, followed by the nodes that the client has learned
+// of. Those may be the only members that are left.
+func (c *Client) knownAddresses() []string {
+	c.addresses.RLock()
+	defer c.addresses.RUnlock()
+	known := slices.Clone(c.cfg.Endpoints)
+	for _, address := range c.addresses.list {
+		if address != "" && !slices.Contains(known, address) {
+			known = append(known, address)
+		}
+	}
+	return known
 }
 
 // PartitionOf returns the partition of a key, or 0 in an unsharded cluster. It does not block, so

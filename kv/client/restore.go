@@ -84,7 +84,7 @@ func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error)
 
 func (c *Client) newRestore(id uint64, op, hint string) *Restore {
 	return &Restore{
-		client: c, op: op, hint: hint, slots: make(chan struct{}, restoreRequests), core: core.NewRestorer(id, c.cfg.Endpoints),
+		client: c, op: op, hint: hint, slots: make(chan struct{}, restoreRequests), core: core.NewRestorer(id, c.knownAddresses()),
 		random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	}
 }

@@ -112,12 +112,12 @@ func snapshotError(reason core.Reason, cause error) error {
 // take makes one attempt, which may pause writes for limit. pausedAt is when it asked for that, if
 // it got so far.
 func (s *Snapshot) take(ctx context.Context, limit time.Duration) (pausedAt time.Time, _ error) {
-	table, err := s.askTable(ctx)
+	table, addresses, err := s.askTable(ctx)
 	if err != nil {
 		return pausedAt, err
 	}
 	s.id, s.table = rand.Uint64()|1, table
-	t := core.NewSnapshotCoordinator(s.id, s.participants(), s.client.cfg.Endpoints)
+	t := core.NewSnapshotCoordinator(s.id, s.participants(), addresses)
 	type reply struct {
 		call core.SnapshotCall
 		resp *kvpb.Response
@@ -203,15 +203,17 @@ func (s *Snapshot) keepAlive(ctx context.Context) {
 	}
 }
 
-// askTable asks the endpoints for the routing table until one returns it.
-func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
+// askTable asks the endpoints for the routing table until one returns it. It also returns the
+// endpoints, beginning with that one, so that nobody waits for a dead node twice.
+func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, []string, error) {
 	var errs []error
 	denied := 0
 	// Each attempt begins with another node, since one that is cut off keeps an outdated table.
-	endpoints := s.client.cfg.Endpoints
+	endpoints := s.client.knownAddresses()
 	first := s.attempts % len(endpoints)
 	s.attempts++
-	for _, address := range slices.Concat(endpoints[first:], endpoints[:first]) {
+	endpoints = slices.Concat(endpoints[first:], endpoints[:first])
+	for i, address := range endpoints {
 		resp, err := s.do(ctx, address, &kvpb.Request{Kind: kvpb.RequestKind_TABLE}, snapshotCall)
 		switch {
 		case err != nil:
@@ -222,13 +224,13 @@ func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 		case resp.Code != kvpb.Code_OK || resp.Table == nil:
 			errs = append(errs, fmt.Errorf("%s: %s: %s", address, resp.Code, resp.Message))
 		default:
-			return resp.Table, nil
+			return resp.Table, slices.Concat(endpoints[i:], endpoints[:i]), nil
 		}
 	}
 	if denied == len(errs) {
-		return nil, snapshotError(core.ReasonRefused, errs[0])
+		return nil, nil, snapshotError(core.ReasonRefused, errs[0])
 	}
-	return nil, errs[0]
+	return nil, nil, errs[0]
 }
 
 // do sends a request to a node.

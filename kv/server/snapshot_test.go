@@ -146,3 +146,18 @@ func testSnapshotsStay(t *testing.T) {
 	require.True(t, strings.Contains(err.Error(), "take another one"), err)
 	require.NoError(t, s.Close())
 }
+
+func TestAClientTakesSnapshotsAfterItsEndpointsAreGone(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, withPartitions(0))
+		c.awaitLevel()
+		follower := c.leader()%3 + 1
+		cl := c.client(client.Config{Endpoints: []string{c.members[follower]}})
+		_, err := cl.Put(t.Context(), []byte("k"), nil)
+		require.NoError(t, err)
+		c.kill(follower)
+		snapshot, err := cl.Snapshot(t.Context())
+		require.NoError(t, err)
+		snapshot.Close()
+	})
+}
