@@ -361,7 +361,8 @@ func (d *leaseHolderDriver) backupContext(timeout time.Duration) (ctx context.Co
 	// The driver reads a snapshot in pages, with a scan, and again for an incremental backup.
 	const passes = 3
 	meanRoundTrip := 2*d.plan.Network.DelayBase + d.plan.Network.DelayJitter
-	ctx, end := context.WithCancel(d.ctx)
+	// Without any deadline, the client would apply its own, shorter timeout.
+	ctx, end := context.WithTimeout(d.ctx, time.Hour)
 	deadline, timer := time.Now().Add(timeout), time.AfterFunc(timeout, end)
 	cancel = func() {
 		timer.Stop()
