@@ -16,10 +16,11 @@ const yieldTimeouts = 10
 const watchInterval = 50 * time.Millisecond
 
 // stuckWatch notices a leader that completes no write (HEALTH-9). Its heartbeats may still get
-// responses, so the Raft core sees nothing wrong.
+// responses, so the Raft core sees nothing wrong. Followers keep the watch too, or a series of
+// leaders that all fail could hide an outage.
 type stuckWatch struct {
-	// waiting is set while the replica leads and has entries that are not applied. The applied index
-	// has then been applied since that time.
+	// waiting is set while the replica has entries that are not applied. Its applied index has then
+	// not changed since that time.
 	waiting bool
 	applied uint64
 	since   env.Instant
@@ -47,7 +48,7 @@ func (w *stuckWatch) isStuck(now env.Instant) bool {
 	return w.late || w.waited(now) >= health.StuckAfter
 }
 
-// observe records the leader's applied and last index. They are equal on other replicas.
+// observe records the replica's applied and last index.
 func (w *stuckWatch) observe(now env.Instant, applied, last uint64) {
 	switch waiting := last > applied; {
 	case waiting != w.waiting || applied >= w.awaited:
@@ -69,15 +70,12 @@ func (r *Replica) Stuck(now env.Instant) bool {
 
 // watchProgress must be called in each turn from nextCheck on, after the proposals.
 func (r *Replica) watchProgress(now env.Instant) {
-	w, last := &r.stuck, r.applied
-	if r.raft.Role() == raft.Leader {
-		last = r.raft.LastIndex()
-	}
-	w.observe(now, r.applied, last)
+	w := &r.stuck
+	w.observe(now, r.applied, r.raft.LastIndex())
 	if !w.isStuck(now) { // Otherwise the next turn must notice that a write has completed.
 		w.nextCheck = now.Add(watchInterval)
 	}
-	if w.waited(now) < health.TestLinksAfter || r.raft.Commit() > r.applied {
+	if r.raft.Role() != raft.Leader || w.waited(now) < health.TestLinksAfter || r.raft.Commit() > r.applied {
 		return
 	}
 	r.health.TestLinks()

@@ -1,12 +1,15 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/health"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 // Goal: HEALTH-9, rare bursts of commits count as stuck, and a slow but steady leader does not.
@@ -35,4 +38,35 @@ func TestStuckLeadersAreToldFromSlowOnes(t *testing.T) {
 		w.observe(now, applied+x.pending, applied+x.pending)
 		require.False(t, w.isStuck(now.Add(time.Hour)), "%s: an idle leader is not stuck", name)
 	}
+}
+
+// Goal: HEALTH-9, a change of leader does not hide an outage. Method: an entry reaches two of five
+// replicas, and the second of them is elected without being able to append.
+func TestANewLeaderIsStuckUntilItEndsAnOutage(t *testing.T) {
+	g, old := settled(t, 5, nil)
+	g.now = g.now.Add(watchInterval)
+	g.isolated[3], g.isolated[4], g.isolated[5] = true, true, true
+	g.fill(old, 1)
+	next := g.nodes[1]
+	g.now = g.now.Add(watchInterval)
+	next.tick()
+	g.settle()
+
+	g.now = g.now.Add(health.StuckAfter)
+	g.isolated = map[raft.ReplicaID]bool{old.id: true}
+	g.campaign(next.id)
+	for range 10 {
+		g.messages = slices.DeleteFunc(g.messages, func(m raft.Message) bool { return m.Type == raft.MsgAppend })
+		for range g.messages {
+			g.deliver(0)
+		}
+		for _, h := range g.nodes {
+			h.persist()
+		}
+	}
+	require.True(t, next.leads())
+	require.True(t, next.r.Stuck(g.now))
+
+	g.pass(next, time.Second)
+	require.False(t, next.r.Stuck(g.now))
 }
