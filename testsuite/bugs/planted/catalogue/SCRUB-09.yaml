@@ -2,9 +2,8 @@ id: SCRUB-09
 title: a damaged node trusts nodes that have not verified their data since
 origin: own
 source: "Holdfast 18c535b9"
-directed:
-  package: ./kv/server
-  run: TestDamageThatNobodyHasSeenKeepsAnotherNodeFromDiscarding
+testbed: in-process
+oracles: [self-harm]
 edits:
   - package: kv/server
     func: Server.whyKeep

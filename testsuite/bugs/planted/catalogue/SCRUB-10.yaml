@@ -2,9 +2,8 @@ id: SCRUB-10
 title: a read that meets damage makes the node discard its data
 origin: own
 source: "Holdfast 18c535b9"
-directed:
-  package: ./kv/server
-  run: TestAReadThatMeetsDamageGoesElsewhere
+testbed: in-process
+oracles: [self-harm]
 specification:
   class: not-safety
 edits:

@@ -2,9 +2,9 @@ id: SCRUB-12
 title: an I/O error of a read is not taken for damage
 origin: own
 source: "Holdfast 18c535b9"
-directed:
-  package: ./kv/server
-  run: TestColdDamageIsFoundAndRepaired
+testbed: in-process
+oracles: [node-failure]
+plan: SCRUB-10
 edits:
   - package: kv/env
     func: IsUnreadable

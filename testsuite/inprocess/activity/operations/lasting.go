@@ -72,15 +72,19 @@ func (l *lasting) play(ctx context.Context) error {
 		}
 		voters = l.settledVoters()
 	}
+	var before []*kvpb.NodeStatus
+	for _, n := range l.members {
+		before = append(before, n.Status())
+	}
 	l.injectFaults(ctx, plan.Pick(l.random, canaries.all...).group)
 
 	watching, end := context.WithTimeout(ctx, lastingTime)
 	defer end()
 	var running sync.WaitGroup
 	running.Go(func() { canaries.run(watching) })
-	for _, n := range l.members {
+	for i, n := range l.members {
 		if !slices.Contains(l.stopped, n) {
-			running.Go(func() { l.supervise(watching, n) })
+			running.Go(func() { l.supervise(watching, n, before[i]) })
 		}
 	}
 	for sleep.For(watching, samplePause) {
@@ -210,9 +214,8 @@ func (l *lasting) couldServe(voters []uint64) bool {
 }
 
 // supervise restarts a node whenever it exits, as a service manager does. If the node then has
-// another log, it has given up its data.
-func (l *lasting) supervise(ctx context.Context, n *inprocess.Node) {
-	before := n.Status()
+// another log than before, it has given up its data.
+func (l *lasting) supervise(ctx context.Context, n *inprocess.Node, before *kvpb.NodeStatus) {
 	for sleep.For(ctx, samplePause) {
 		_ = n.Start() // Start reports an error that no fault explains
 		now := n.Status()
