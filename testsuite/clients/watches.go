@@ -116,7 +116,7 @@ type watcher struct {
 	name, prefix string
 	random       *rand.Rand
 	record       *ledger.Watch
-	// hurry ends the pauses after healing.
+	// hurry ends the pauses and the restarts after healing. A restart may pick a node that is gone.
 	hurry atomic.Bool
 	// token is the position after the last batch, and batches counts the batches.
 	token   []byte
@@ -219,7 +219,7 @@ func (w *watcher) overGRPC(node int, call watchCall) error {
 			continue
 		}
 		changes.Events, events = events, nil
-		if !w.take(changes) || w.random.IntN(4) == 0 {
+		if !w.take(changes) || w.random.IntN(4) == 0 && !w.hurry.Load() {
 			return nil // any token of a call must be a valid place to resume
 		}
 	}
@@ -235,9 +235,10 @@ func (w *watcher) take(changes *client.Changes) bool {
 	if e := changes.Events[len(changes.Events)-1]; e.Key != nil && w.random.IntN(8) == 0 {
 		w.run.background.Go(func() { w.requireVisible(&e) })
 	}
-	if !w.hurry.Load() {
-		sleep.For(w.run.ctx, w.run.scaled(w.Pause))
+	if w.hurry.Load() {
+		return true
 	}
+	sleep.For(w.run.ctx, w.run.scaled(w.Pause))
 	w.batches++
 	return w.RestartEvery == 0 || w.batches%w.RestartEvery != 0
 }
