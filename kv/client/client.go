@@ -105,8 +105,8 @@ func (c *Client) Endpoint(i int) string {
 	return c.addresses.list[i]
 }
 
-// knownAddresses returns the configured endpoints, followed by the nodes that the client has learned
-// of. Those may be the only members that are left.
+// knownAddresses returns the configured endpoints, followed by the nodes that the client has
+// learned of. Those may be the only members that are left.
 func (c *Client) knownAddresses() []string {
 	c.addresses.RLock()
 	defer c.addresses.RUnlock()

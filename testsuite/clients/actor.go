@@ -87,8 +87,8 @@ type reply struct {
 	err error
 	// viaRedis is set if the operation was sent as Redis commands.
 	viaRedis bool
-	// inTransaction is set if it was sent as a script or with MULTI. It may then have seen the writes of
-	// other commands in a shared transaction, which the log does not show one by one (REDIS-11).
+	// inTransaction is set if it was sent as a script or with MULTI. It may then have seen the writes
+	// of other commands in a shared transaction, which the log does not show one by one (REDIS-11).
 	inTransaction bool
 }
 
