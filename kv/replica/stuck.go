@@ -65,7 +65,13 @@ func (w *stuckWatch) observe(now env.Instant, applied, last uint64) {
 // Stuck reports whether the replica leads, but cannot complete writes.
 func (r *Replica) Stuck(now env.Instant) bool {
 	pending := r.raft.LastIndex() > r.applied
-	return r.runningLeader() && (r.halt.damage != nil || pending && r.stuck.isStuck(now))
+	return r.runningLeader() && (r.halt.damage != nil || pending && r.waitedTooLong(now))
+}
+
+// waitedTooLong has less patience if the node's links are known to be lossy. Their connections may
+// let entries pass just often enough to stay below StuckAfter.
+func (r *Replica) waitedTooLong(now env.Instant) bool {
+	return r.stuck.isStuck(now) || r.health.LosesLargeMessages() && r.stuck.waited(now) >= health.TestLinksAfter
 }
 
 // watchProgress must be called in each turn from nextCheck on, after the proposals.

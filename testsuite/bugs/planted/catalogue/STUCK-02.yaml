@@ -9,5 +9,5 @@ specification:
 edits:
   - package: kv/replica
     func: Replica.Stuck
-    old: 'r.stuck.isStuck(now)'
+    old: 'r.waitedTooLong(now)'
     new: 'false'
