@@ -27,6 +27,8 @@ type applyLanes struct {
 	// began is when each lane began its current batch, and delay is the fixed part of that time.
 	began []env.Instant
 	delay flow.FixedDelay
+	// depth is the number of batches that were on the lane of the newest one, including itself.
+	depth int
 	// progressed is set when a batch has run. stuck is the last result of stuckFor, and checked is
 	// when that was called.
 	progressed bool
@@ -63,6 +65,13 @@ func (a *applyLanes) stuckFor(now env.Instant, maxGap time.Duration) time.Durati
 		a.stuck, a.checked = a.stuck+min(now.Sub(a.checked), maxGap), now
 	}
 	return a.stuck
+}
+
+// fixedDelay returns the time that an apply job takes however little work there is. Each batch
+// ahead of it on its lane has the same delay. Load cannot raise that number without bound, because
+// a replica has only one job at a time.
+func (a *applyLanes) fixedDelay() time.Duration {
+	return a.delay.Value() * time.Duration(a.depth)
 }
 
 // gather holds back apply jobs until submit is called.
@@ -107,6 +116,7 @@ func (a *applyLanes) start(now env.Instant, lane int, jobs []*replicaJob) {
 		a.began[lane] = now
 	}
 	a.busy[lane]++
+	a.depth = a.busy[lane]
 	a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: jobs, lanes: a, lane: lane})
 }
 

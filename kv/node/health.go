@@ -149,5 +149,5 @@ func (h *healthCheck) send(to env.NodeID, probe health.Probe) {
 // fixedDelay returns the part of the latency of a replica's requests that their number does not
 // change (FLOW-3).
 func (h *healthCheck) fixedDelay(r *replica.Replica) time.Duration {
-	return h.monitor.QuorumSyncTime(r.Membership().VoterNodes) + r.Raft().RoundTrip() + h.applies.delay.Value()
+	return h.monitor.QuorumSyncTime(r.Membership().VoterNodes) + r.Raft().RoundTrip() + h.applies.fixedDelay()
 }
