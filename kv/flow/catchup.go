@@ -131,7 +131,8 @@ func (c *CatchUp) progressOf(node env.NodeID, laggards []Laggard) (p progress) {
 			p.written += l.Commit - b.Commit
 			p.received += l.Match - b.Match
 			p.receiving = p.receiving || b.silentCycles < maxSilentCycles
-			p.lag += l.Commit - l.Match
+			// A distant follower always lags by a round trip, to which a few quick writes add at times.
+			p.lag += min(l.Commit-l.Match, b.Commit-b.Match)
 			p.awaited = p.awaited || l.Awaited
 		}
 	}

@@ -52,3 +52,17 @@ func TestWritesPauseForAFollowerThatGainsFromIt(t *testing.T) {
 		}
 	}
 }
+
+// FLOW-6: a follower lags by a round trip, which is just short of the lag that causes a pause.
+func TestWritesDoNotPauseForOneLongLag(t *testing.T) {
+	var catchUp CatchUp
+	l := Laggard{Node: 2}
+	for _, lag := range []uint64{550, 550, 700, 550, 700} {
+		l.Commit += 1000
+		l.Match = l.Commit - lag
+		require.Zero(t, catchUp.NextPause([]Laggard{l}, false))
+	}
+	l.Commit += 1000
+	l.Match += 1000
+	require.Equal(t, shortestYield, catchUp.NextPause([]Laggard{l}, false), "the lag has lasted")
+}
