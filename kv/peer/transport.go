@@ -115,7 +115,8 @@ func (t *Transport) IsMember(id env.NodeID) bool {
 // Hello, also from an earlier run.
 //
 // No Hello precedes a call. So after this node has moved, only the operator's address is safe
-// until the node connects: in a copy, those in the data lead to the original cluster.
+// until the node connects: in a copy, those in the data lead to the original cluster. The same
+// holds in later runs for a node that has never connected.
 func (t *Transport) AddressOf(id env.NodeID) string {
 	r := t.directory.lookup(id)
 	switch {
@@ -126,7 +127,7 @@ func (t *Transport) AddressOf(id env.NodeID) string {
 	case r.readdressed:
 		return r.advertised.get()
 	}
-	return cmp.Or(r.advertised.get(), r.discovered.get())
+	return cmp.Or(r.advertised.get(), r.discovered.get(), r.hint)
 }
 
 // Stats returns the statistics of one channel to a peer, or the zero value for an unknown node.

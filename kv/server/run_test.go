@@ -25,11 +25,12 @@ import (
 func TestCopiedClusterStaysApart(t *testing.T) {
 	t.Parallel()
 	for _, lonely := range []bool{false, true} {
-		t.Run(fmt.Sprint("first run without peers=", lonely), func(t *testing.T) { testCopiedClusterStaysApart(t, lonely) })
+		t.Run(fmt.Sprint("first run without peers=", lonely), func(t *testing.T) { testCopiedClusterStaysApart(t, lonely, true) })
 	}
+	t.Run("peers that the original has not met", func(t *testing.T) { testCopiedClusterStaysApart(t, true, false) })
 }
 
-func testCopiedClusterStaysApart(t *testing.T, lonely bool) {
+func testCopiedClusterStaysApart(t *testing.T, lonely, knowsPeers bool) {
 	original, copied := startCluster(t, 3, nil), newCluster(t, 3)
 	original.put(1, "k", "before")
 	for id := range original.members {
@@ -39,6 +40,9 @@ func testCopiedClusterStaysApart(t *testing.T, lonely bool) {
 	require.NoError(t, os.CopyFS(copied.dir, os.DirFS(original.dir)))
 	for id := range original.members {
 		original.start(id, false)
+	}
+	if !knowsPeers {
+		require.NoError(t, os.RemoveAll(filepath.Join(copied.config(1, false).Dir, datadir.PeerRunsFile)))
 	}
 	if lonely {
 		copied.start(1, false)
