@@ -27,8 +27,6 @@ type applyLanes struct {
 	// began is when each lane began its current batch, and delay is the fixed part of that time.
 	began []env.Instant
 	delay flow.FixedDelay
-	// depth is the number of batches that were on the lane of the newest one, including itself.
-	depth int
 	// progressed is set when a batch has run. stuck is the last result of stuckFor, and checked is
 	// when that was called.
 	progressed bool
@@ -71,7 +69,7 @@ func (a *applyLanes) stuckFor(now env.Instant, maxGap time.Duration) time.Durati
 // ahead of it on its lane has the same delay. Load cannot raise that number without bound, because
 // a replica has only one job at a time.
 func (a *applyLanes) fixedDelay() time.Duration {
-	return a.delay.Value() * time.Duration(a.depth)
+	return a.delay.Value() * time.Duration(max(slices.Max(a.busy), 1))
 }
 
 // gather holds back apply jobs until submit is called.
@@ -116,7 +114,6 @@ func (a *applyLanes) start(now env.Instant, lane int, jobs []*replicaJob) {
 		a.began[lane] = now
 	}
 	a.busy[lane]++
-	a.depth = a.busy[lane]
 	a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: jobs, lanes: a, lane: lane})
 }
 
