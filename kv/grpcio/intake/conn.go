@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"golang.org/x/net/http2"
@@ -61,8 +60,9 @@ type conn struct {
 	newest uint32
 
 	// writing is held during a write, and guards the position in the outgoing frames: the part of a
-	// header that was written, or the rest of the payload.
-	writing   sync.Mutex
+	// header that was written, or the rest of the payload. It is not a mutex, because a write waits
+	// for the network, and virtual time stands still while anybody waits for a mutex.
+	writing   chan struct{}
 	outHeader frameHeader
 	outFilled int
 	toWrite   int
@@ -90,6 +90,7 @@ func (in *Intake) newConn(raw net.Conn) *conn {
 	n := &conn{
 		Conn: raw, intake: in, calls: map[uint32]*call{}, usage: map[*Budget]*usage{},
 		reader: bufio.NewReaderSize(raw, in.cfg.ReadBuffer), toRead: len(http2.ClientPreface),
+		writing: make(chan struct{}, 1),
 	}
 	n.local = localAddr{Addr: raw.LocalAddr(), conn: n}
 	n.link.conn = n
@@ -160,8 +161,8 @@ func (n *conn) awaitRejections() {
 
 // awaitWrite waits until no write is in progress.
 func (n *conn) awaitWrite() {
-	n.writing.Lock()
-	defer n.writing.Unlock()
+	n.writing <- struct{}{}
+	<-n.writing
 }
 
 // receive charges a DATA frame to its call. The frames of a call that has ended wait until its
@@ -196,8 +197,8 @@ func (n *conn) receive(h *frameHeader, payload int) {
 
 // Write implements net.Conn. It closes the calls whose last frames it writes.
 func (n *conn) Write(b []byte) (int, error) {
-	n.writing.Lock()
-	defer n.writing.Unlock()
+	n.writing <- struct{}{}
+	defer func() { <-n.writing }()
 	n.behind.Store(true)
 	defer n.wrote(len(b))
 	for rest := b; len(rest) > 0; {

@@ -78,8 +78,8 @@ func (l *Link) Close() { _ = l.conn.Close() } // it may be closed already
 // are all served, and it closes the connection after them. GoAway blocks while the client does not
 // read.
 func (l *Link) GoAway() {
-	l.conn.writing.Lock()
-	defer l.conn.writing.Unlock()
+	l.conn.writing <- struct{}{}
+	defer func() { <-l.conn.writing }()
 	l.goAwayDue = true
 	_ = l.writeGoAway() // gRPC notices a broken connection itself
 }
