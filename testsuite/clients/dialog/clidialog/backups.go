@@ -48,6 +48,16 @@ func (d *Dialog) series() []*backup {
 	return slices.DeleteFunc(slices.Clone(d.backups), func(b *backup) bool { return !b.inSeries })
 }
 
+// isEmpty reports whether the backup has no keys, and no keyspace with keys or leases.
+func (b *backup) isEmpty() bool {
+	for _, k := range b.keyspaces {
+		if contentsOf(k.records) != (contents{}) {
+			return false
+		}
+	}
+	return len(b.keys.All()) == 0
+}
+
 // exportOf returns the records of a file that is made from a keyspace of the backup.
 func (b *backup) exportOf(name string) []*etcdpb.Record {
 	records := slices.Clone(b.keyspaces[name].records)
@@ -246,7 +256,12 @@ type Standby struct {
 
 // Restore restores one of the backups into a new cluster, whose dialogs have empty models.
 func (d *Dialog) Restore(ctx context.Context, site *Site) *Standby {
-	s := &Standby{Site: site, origin: dialog.Pick(d.Session, d.backups...), skipTTLs: d.OneIn(5)}
+	return d.restore(ctx, site, dialog.Pick(d.Session, d.backups...))
+}
+
+// restore restores a backup into a cluster that is empty, and then tries a second restore.
+func (d *Dialog) restore(ctx context.Context, site *Site, b *backup) *Standby {
+	s := &Standby{Site: site, origin: b, skipTTLs: d.OneIn(5)}
 	c := s.command()
 	d.choose(c, s.origin)
 	var got struct {
@@ -259,9 +274,13 @@ func (d *Dialog) Restore(ctx context.Context, site *Site) *Standby {
 	site.Keys.Keys = s.origin.keys.Restored(s.skipTTLs)
 	d.expect(c, got.Keys, len(site.Keys.Keys.All()))
 	d.replaceKeyspaces(ctx, c, site, s.origin)
+	other := dialog.Pick(d.Session, d.backups...)
+	if other != s.origin && s.origin.isEmpty() {
+		// A cluster without keys and leases accepts another backup, as a new one does.
+		return d.restore(ctx, site, other)
+	}
 	// The same restore has nothing left to do, and any other finds the cluster in use.
 	c = s.command()
-	other := dialog.Pick(d.Session, d.backups...)
 	d.choose(c, other)
 	if other != s.origin {
 		c.refusal = embedded.Denied
