@@ -11,5 +11,6 @@
 //	LANG-4 Guards and the values of vars are executable: they read no ghost, and each of their
 //	       quantifiers is bounded, also inside the defines that they use.
 //	LANG-5 A step assigns each variable at most once, and only ghosts have wildcards.
-//	LANG-6 Parse never panics. Each error has a file name and a line.
+//	LANG-6 Parse and Load never panic. Each mistake in a text has a file name and a line.
+//	LANG-7 A specification sets no variable that it imports, and uses only the theorems of its base.
 package lang

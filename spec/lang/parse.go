@@ -4,7 +4,8 @@ import "slices"
 
 type parser struct {
 	spec *Spec
-	// declared has the line of each name, by namespace and name.
+	// declared has the line of each name, by namespace and name. An imported name has the line of
+	// the import.
 	declared map[[2]string]int
 	// functions and lemmas have only the declarations that are completely checked, so that none can
 	// refer to itself or to a later one (LANG-2).
@@ -22,33 +23,14 @@ var namespaces = map[string]string{
 	"step": "step",
 }
 
-// Parse parses and checks a specification. The name appears in errors, which have the type *Error.
-func Parse(name, text string) (spec *Spec, err error) {
-	defer func() {
-		switch r := recover().(type) {
-		case nil:
-		case *Error:
-			r.File = name
-			spec, err = nil, r
-		default:
-			panic(r)
-		}
-	}()
-	p := &parser{
-		spec:      &Spec{Name: name},
-		declared:  map[[2]string]int{},
-		functions: map[string]*Function{},
-		lemmas:    map[string]*Lemma{},
-	}
-	p.declarations(read(text))
-	return p.spec, nil
-}
-
 // declarations checks one namespace after the other, each in the order of the text.
 func (p *parser) declarations(all []*sexpr) {
 	forms := map[string][]*sexpr{}
 	for _, e := range all {
 		namespace := namespaces[e.head()]
+		if e.head() == "import" {
+			fail(e.line, "a specification has at most one import, which must be its first declaration")
+		}
 		if namespace == "" {
 			fail(e.line, "%s is not a declaration: use sort, function, axiom, define, var, ghost, step, invariant, lemma or theorem", e.describe())
 		}
@@ -188,6 +170,8 @@ func (p *parser) use(s scope, e *sexpr) Instance {
 	switch {
 	case l == nil && line != 0:
 		fail(e.line, "a lemma may use only earlier lemmas, but %s is on line %d: move it up, or use induct for the lemma itself", name.atom, line)
+	case l == nil && p.importsLemma(name.atom):
+		fail(e.line, "%s is only a lemma of %s: make it a theorem there", name.atom, p.spec.Base.Name)
 	case l == nil:
 		fail(e.line, "%s is not a lemma: correct the name, or write (from NAME) for an invariant", name.describe())
 	case len(args) > len(l.Params):

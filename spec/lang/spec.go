@@ -21,13 +21,32 @@ const (
 // Spec is a checked specification. Each list is in the order of the text. A Spec must not be
 // modified.
 type Spec struct {
-	Name       string // the file name
+	Name string // the file name
+	// Base is the specification that this one imports, or nil. Sorts, Functions, Axioms and Steps
+	// begin with those of Base. Its steps are without their use and ensure clauses here.
+	Base       *Spec
 	Sorts      []Sort
 	Functions  []*Function
 	Axioms     []*Formula
 	Invariants []*Claim
 	Lemmas     []*Lemma
 	Steps      []*Step
+}
+
+// OwnSteps returns the steps that are not imported.
+func (s *Spec) OwnSteps() []*Step {
+	if s.Base == nil {
+		return s.Steps
+	}
+	return s.Steps[len(s.Base.Steps):]
+}
+
+// OwnAxioms returns the axioms that are not imported.
+func (s *Spec) OwnAxioms() []*Formula {
+	if s.Base == nil {
+		return s.Axioms
+	}
+	return s.Axioms[len(s.Base.Axioms):]
 }
 
 // Kind distinguishes the declarations that a term can apply. Its value is the declaration's

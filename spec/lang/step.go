@@ -61,6 +61,9 @@ func (p *parser) assignment(s *Step, e *sexpr) Assignment {
 	if !v.IsState() {
 		fail(e.line, "%s is a %s: only a var or a ghost can be set", v.Name, v.Kind)
 	}
+	if base := p.spec.Base; base != nil && slices.Contains(base.Functions, v) {
+		fail(e.line, "only the steps of %s may set %s, because its theorems depend on that", base.Name, v.Name)
+	}
 	if slices.ContainsFunc(s.Assignments, func(a Assignment) bool { return a.Variable == v }) {
 		fail(e.line, "%s sets %s twice: combine the assignments, or split the step", s.Name, v.Name)
 	}

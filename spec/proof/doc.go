@@ -10,6 +10,11 @@
 //	        and lemmas about the state before the step. A goal is omitted only if the step assigns
 //	        no variable that the invariant reads, directly or through a define.
 //
+// A specification that imports another one needs the goals of that one too:
+//
+//	PROOF-5 Its own steps set no imported variable, so the imported theorems hold in its reachable
+//	        states, and it may use them like lemmas. The imported steps must preserve its invariants.
+//
 // The names in a script cannot collide with each other or with those of a solver:
 //
 //	PROOF-4 A declaration x is written $x, its value in the next state $x.next, and a local ?x.

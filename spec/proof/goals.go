@@ -44,7 +44,7 @@ func WithoutGuard(s *lang.Spec, step *lang.Step, guard *lang.Formula) []Goal {
 // one were provable, the goals with the same assumptions would be vacuous.
 func Contradictions(s *lang.Spec) []Goal {
 	goals := []Goal{goal("init/false", declarations(s), "false")}
-	for _, step := range s.Steps {
+	for _, step := range s.OwnSteps() {
 		goals = append(goals, goal(step.Name+"/false", enabled(s, step)+assume(s.Invariants), "false"))
 	}
 	return goals

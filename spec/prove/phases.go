@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/spec/lang"
@@ -31,11 +32,7 @@ func proveAll(ctx context.Context, opts options, out io.Writer) error {
 	}
 	checks, failures := 0, 0
 	for _, file := range opts.files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		spec, err := lang.Parse(file, string(text))
+		spec, err := lang.Load(filepath.ToSlash(file), os.ReadFile)
 		if err != nil {
 			return err
 		}
@@ -93,7 +90,7 @@ func singly(goals []proof.Goal) []check {
 
 func guardChecks(s *lang.Spec) []check {
 	var checks []check
-	for _, step := range s.Steps {
+	for _, step := range s.OwnSteps() {
 		for _, guard := range step.Guards {
 			checks = append(checks, check{name: step.Name + "/" + guard.Name, goals: proof.WithoutGuard(s, step, guard)})
 		}

@@ -13,7 +13,7 @@ import (
 
 func (p *prover) printSizes(goals int) {
 	s, guards, theorems := p.spec, 0, 0
-	for _, step := range s.Steps {
+	for _, step := range s.OwnSteps() {
 		guards += len(step.Guards)
 	}
 	for _, l := range s.Lemmas {
@@ -22,7 +22,10 @@ func (p *prover) printSizes(goals int) {
 		}
 	}
 	fmt.Fprintf(p.out, "%s: %d steps, %d guards, %d invariants, %d lemmas, %d theorems, %d axioms, %d goals\n",
-		s.Name, len(s.Steps), guards, len(s.Invariants), len(s.Lemmas)-theorems, theorems, len(s.Axioms), goals)
+		s.Name, len(s.OwnSteps()), guards, len(s.Invariants), len(s.Lemmas)-theorems, theorems, len(s.OwnAxioms()), goals)
+	if s.Base != nil {
+		fmt.Fprintf(p.out, "  uses the theorems of %s\n", s.Base.Name)
+	}
 }
 
 // printPhase prints the failed checks, or all checks with -v, and then a summary.
