@@ -140,6 +140,9 @@ func (c *compiler) arguments(terms []*lang.Term) (a arguments) {
 }
 
 func (c *compiler) application(f *lang.Function, args []*lang.Term) code {
+	if f.Kind == lang.Define && len(args) == 0 && !slices.ContainsFunc(f.Body.Dependencies(), (*lang.Function).IsState) {
+		return c.once(f.Body)
+	}
 	if f.Kind == lang.Define {
 		return c.let(f.Params, args, f.Body)
 	}
@@ -155,6 +158,22 @@ func (c *compiler) application(f *lang.Function, args []*lang.Term) code {
 	return func(m *Machine) Value {
 		at := a.evaluate(m)
 		return m.functions[id](at.a, at.b, at.c)
+	}
+}
+
+// once compiles a term that depends only on the background, so that a machine evaluates it once.
+func (c *compiler) once(t *lang.Term) code {
+	run := c.term(t)
+	if len(t.Dependencies()) == 0 {
+		return run
+	}
+	id := c.program.constants
+	c.program.constants++
+	return func(m *Machine) Value {
+		if !m.constants[id].present {
+			m.constants[id] = cell{run(m), true}
+		}
+		return m.constants[id].value
 	}
 }
 

@@ -63,6 +63,8 @@ type Machine struct {
 	indexes []map[key][]Value
 	// listings has the part of AppendState for each var. It is empty if the var may have changed.
 	listings [][]Value
+	// constants has the values of the defines that depend only on the background.
+	constants []cell
 	// slots and writes are scratch space.
 	slots  []Value
 	writes []write
@@ -91,6 +93,7 @@ func (p *Program) start(b Background) (*Machine, error) {
 		ranges:    make([]Range, len(p.ranges)),
 		entries:   make([]table, len(p.variables)),
 		indexes:   make([]map[key][]Value, p.indexes),
+		constants: make([]cell, p.constants),
 		slots:     make([]Value, p.slots),
 		writes:    make([]write, p.writes),
 	}

@@ -15,8 +15,9 @@ type Program struct {
 	// functions and ranges have the parts of the Background that the code calls, by their position.
 	functions []*lang.Function
 	ranges    []boundArgument
-	// The sizes of a machine: its slots for locals, its indexes, and the assignments of one step.
-	slots, indexes, writes int
+	// The sizes of a machine: its slots for locals, its indexes, the assignments of one step, and the
+	// constants that it computes.
+	slots, indexes, writes, constants int
 }
 
 // boundArgument is the argument of a background function that its Range enumerates.

@@ -4,8 +4,8 @@ import "iter"
 
 // table holds the entries of one var that differ from their initial values (INTERP-3).
 //
-// Most accesses have one small argument, such as the number of a replica. Those entries are in a
-// slice, because hashing them would take most of the interpreter's time.
+// Most accesses have one small argument, such as the number of a replica or a request. Those
+// entries are in a slice, because hashing them would take most of the interpreter's time.
 type table struct {
 	dense  []cell
 	sparse map[key]Value
@@ -17,7 +17,7 @@ type cell struct {
 }
 
 // maxDense bounds the length of table.dense.
-const maxDense = 4096
+const maxDense = 1 << 16
 
 func (at key) isDense() bool { return uint64(at.a) < maxDense && at.b|at.c == 0 }
 
