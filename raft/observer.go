@@ -45,6 +45,12 @@ const (
 	// EventOutput: the replica is in State, and returns Grants, the dropped reads ReadIDs and, if
 	// Seq is not 0, a write.
 	EventOutput
+	// EventMatch: the follower has accepted an append, and counts its entries up to Index as equal
+	// to the leader's.
+	EventMatch
+	// EventLearn: the leader has sent the commit index Index, and the follower has committed up to
+	// State.Commit.
+	EventLearn
 )
 
 // Event is a step of a replica. Fields that its kind does not mention are zero.
@@ -104,6 +110,18 @@ func (r *Raft) observeLead() {
 func (r *Raft) observeEntries(kind EventKind, entries []Entry) {
 	if r.cfg.Observer != nil {
 		r.observe(Event{Kind: kind, Entries: entries})
+	}
+}
+
+func (r *Raft) observeMatch() {
+	if r.cfg.Observer != nil {
+		r.observe(Event{Kind: EventMatch, Index: r.following.matched})
+	}
+}
+
+func (r *Raft) observeLearn(leaderCommit uint64) {
+	if r.cfg.Observer != nil {
+		r.observe(Event{Kind: EventLearn, Index: leaderCommit, State: ObservedState{Commit: r.commit}})
 	}
 }
 

@@ -1,26 +1,26 @@
 package spec
 
 import (
-	_ "embed" // for the specifications
+	"embed"
 
 	"github.com/holdfastdb/holdfast/spec/lang"
 )
 
-//go:embed raft.spec
-var raftText string
-
-//go:embed commit.spec
-var commitText string
+//go:embed *.spec
+var files embed.FS
 
 // Raft returns the specification of one Raft group.
-func Raft() *lang.Spec { return mustParse("raft.spec", raftText) }
+func Raft() *lang.Spec { return mustLoad("raft.spec") }
+
+// Partition returns the specification of one partition and its clients, which imports Raft.
+func Partition() *lang.Spec { return mustLoad("partition.spec") }
 
 // Commit returns the specification of two-phase commit.
-func Commit() *lang.Spec { return mustParse("commit.spec", commitText) }
+func Commit() *lang.Spec { return mustLoad("commit.spec") }
 
-// mustParse parses a text of this package. Tests make sure that they are all valid.
-func mustParse(name, text string) *lang.Spec {
-	s, err := lang.Parse(name, text)
+// mustLoad loads a file of this package. Tests make sure that they are all valid.
+func mustLoad(name string) *lang.Spec {
+	s, err := lang.Load(name, files.ReadFile)
 	if err != nil {
 		panic(err)
 	}

@@ -31,6 +31,8 @@ type AppliedEntry struct {
 	Result  Result
 	// Written lists the keys that the entry has put or deleted, in order, possibly with duplicates.
 	Written [][]byte
+	// Values is parallel to Written, and has what each write has stored. A delete is not Found.
+	Values []OpResult
 }
 
 // observation is an Observer and its scratch space.
@@ -55,9 +57,11 @@ func (m *Machine) reportApplied(e *raft.Entry, res *Result) {
 	}
 	for _, w := range m.store.overlay.writes[m.store.overlay.reported:] {
 		applied.Written = append(applied.Written, w.key)
+		applied.Values = append(applied.Values, OpResult{Found: w.version != 0, Version: w.version, Value: w.value})
 	}
 	m.store.overlay.reported = len(m.store.overlay.writes)
 	m.observer.Applied(m, applied)
 	clear(applied.Written) // release the entry's memory
-	*applied = AppliedEntry{Written: applied.Written[:0]}
+	clear(applied.Values)
+	*applied = AppliedEntry{Written: applied.Written[:0], Values: applied.Values[:0]}
 }

@@ -95,6 +95,10 @@ type appendedWrite struct {
 // would exceed twice Raft.MaxUncommittedBytes (REP-8).
 func (r *Replica) Write(command []byte, w Writer) { r.writes.submit(command, w) }
 
+// Proposing returns the writers of the entries that the Raft core reports in an EventPropose. Only
+// the core's observer may call it, during that event.
+func (r *Replica) Proposing() []Writer { return r.writes.writers }
+
 // propose proposes the writes of this turn, except those that the write barrier pauses.
 func (r *Replica) propose(now env.Instant) {
 	q := &r.writes

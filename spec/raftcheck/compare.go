@@ -20,6 +20,9 @@ func (r *Replica) compare(term uint64, s *raft.ObservedState) {
 		r.rejectState("role", s.Role.String(), g.describeRole(r.get(varRole)))
 	case !g.endsAt(log, s.LastIndex, s.LastTerm):
 		r.rejectState("log", describeEnd(s.LastIndex, s.LastTerm), g.describeLog(log))
+	case s.Commit > g.logs.length(r.get(varCommit)):
+		// A lower index claims less than is true.
+		r.rejectState("commit", fmt.Sprint("index ", s.Commit), g.describeLog(r.get(varCommit)))
 	case len(s.Members) > 0 && !g.hasVoters(s.Members, g.logs.all[log].config):
 		// A replica that was added later has no configuration until it receives one.
 		r.rejectState("configuration", g.describeConfig(g.configOf(s.Members)), g.describeConfig(g.logs.all[log].config))

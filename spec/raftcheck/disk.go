@@ -68,9 +68,11 @@ func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 	}
 	before := restored.LastIndex - uint64(len(restored.Tail))
 	log := g.withEntries(g.endingAt(before, restored.TermAt(before)), restored.Tail)
-	r.take(stepRestart, r.value, interp.Value(restored.HardState.Term), g.valueOf(restored.HardState.Vote), log)
+	hard := &restored.HardState
+	commit := g.upTo(log, max(restored.Applied, min(hard.Commit, restored.LastIndex)))
+	r.take(stepRestart, r.value, interp.Value(hard.Term), g.valueOf(hard.Vote), log, commit, g.sourceOf(commit))
 	r.forgetReads()
-	r.started, r.learned, r.disk = true, 0, disk{log: log}
+	r.started, r.disk = true, disk{log: log}
 }
 
 // checkInitialMembers begins the group with the first configuration of its first replica, and
@@ -91,7 +93,7 @@ func (r *Replica) checkInitialMembers(cfg *raft.Config, restored *raft.Restored)
 	}
 	if g.logs == nil {
 		g.logs = newLogs(length, initial)
-		g.machine = g.program.code.Start(background(g.sets, g.logs))
+		g.startMachine()
 	}
 	if first := g.logs.all[emptyLog].config; first != initial {
 		r.rejectState("founders", g.describeConfig(initial), g.describeConfig(first))

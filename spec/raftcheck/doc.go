@@ -17,7 +17,8 @@
 // Contract:
 //
 //	RCHK-1  After each Output, the term, vote, role, end of the log and voters of a replica equal
-//	        those in the specification. So a change without an event is rejected too.
+//	        those in the specification, and its commit index is not ahead. So a change without an
+//	        event is rejected too.
 //	RCHK-2  What is durable comes from the writes that the disk has completed (Written), never from
 //	        what the core believes.
 //	RCHK-3  The first rejection is final: the group takes no further steps.

@@ -2,6 +2,7 @@ package raftcheck
 
 import (
 	"iter"
+	"maps"
 	"math"
 
 	"github.com/cespare/xxhash/v2"
@@ -16,6 +17,8 @@ import (
 type Group struct {
 	// OnRejection, if not nil, is called with the first rejection.
 	OnRejection func(*Rejection)
+	// Extension has the background functions that a program of CompileExtension adds.
+	Extension map[string]interp.Function
 
 	program *Program
 	// machine and logs are nil until a replica has started, which gives the first configuration.
@@ -26,8 +29,6 @@ type Group struct {
 	replicas map[raft.ReplicaID]*Replica
 	// ids has the ID of each replicaValue.
 	ids []raft.ReplicaID
-	// commitTerm is the term whose leader has committed the most.
-	commitTerm interp.Value
 
 	taken     [numSteps]int64
 	rejection *Rejection
@@ -74,6 +75,13 @@ func (g *Group) reject(r *Rejection) {
 	if g.OnRejection != nil {
 		g.OnRejection(r)
 	}
+}
+
+// startMachine puts the specification into its initial state.
+func (g *Group) startMachine() {
+	b := background(g.sets, g.logs)
+	maps.Copy(b.Functions, g.Extension)
+	g.machine = g.program.code.Start(b)
 }
 
 // get reads a var.
@@ -176,6 +184,17 @@ func (g *Group) endingAt(index, term uint64) logValue {
 		return g.unknownAfter(log)
 	}
 	return log
+}
+
+// sourceOf returns a replica that has committed a log, and so may have sent it as a snapshot. It
+// returns none if there is no such replica.
+func (g *Group) sourceOf(log logValue) replicaValue {
+	for m := range replicaValue(len(g.ids)) {
+		if g.logs.isPrefix(log, g.get(varLongestCommit, m)) {
+			return m
+		}
+	}
+	return 0
 }
 
 // unknownHash is the hash of the entries that unknownAfter creates.

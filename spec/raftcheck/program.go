@@ -21,10 +21,13 @@ const (
 	stepBecomeLeader
 	stepLeaderAppend
 	stepAppendEntries
+	stepMatchEntries
+	stepMatchCommitted
+	stepFollowCommit
 	stepInstallSnapshot
 	stepAcknowledge
 	stepAdvanceCommitIndex
-	stepLearnCommitIndex
+	stepReportCommit
 	stepPersist
 	stepRestart
 	stepBeginRead
@@ -46,10 +49,13 @@ var stepNames = [numSteps]string{
 	stepBecomeLeader:       "BecomeLeader",
 	stepLeaderAppend:       "LeaderAppend",
 	stepAppendEntries:      "AppendEntries",
+	stepMatchEntries:       "MatchEntries",
+	stepMatchCommitted:     "MatchCommitted",
+	stepFollowCommit:       "FollowCommit",
 	stepInstallSnapshot:    "InstallSnapshot",
 	stepAcknowledge:        "Acknowledge",
 	stepAdvanceCommitIndex: "AdvanceCommitIndex",
-	stepLearnCommitIndex:   "LearnCommitIndex",
+	stepReportCommit:       "ReportCommit",
 	stepPersist:            "Persist",
 	stepRestart:            "Restart",
 	stepBeginRead:          "BeginRead",
@@ -68,11 +74,14 @@ const (
 	varVotedFor
 	varRole
 	varLog
+	varCommit
+	varMatched
 	varDurableTerm
 	varDurableVote
 	varDurableLog
 	varLeaderLog
 	varLeaderCommit
+	varLongestCommit
 	varLastRead
 	varReadTerm
 	varReadFloor
@@ -84,22 +93,25 @@ const (
 )
 
 var variableNames = [numVariables]string{
-	varCurrentTerm:  "currentTerm",
-	varVotedFor:     "votedFor",
-	varRole:         "role",
-	varLog:          "log",
-	varDurableTerm:  "durableTerm",
-	varDurableVote:  "durableVote",
-	varDurableLog:   "durableLog",
-	varLeaderLog:    "leaderLog",
-	varLeaderCommit: "leaderCommit",
-	varLastRead:     "lastRead",
-	varReadTerm:     "readTerm",
-	varReadFloor:    "readFloor",
-	varNoSuccessor:  "noSuccessor",
-	varConfirmed:    "confirmed",
-	varGrantedIndex: "grantedIndex",
-	varReadIndex:    "readIndex",
+	varCurrentTerm:   "currentTerm",
+	varVotedFor:      "votedFor",
+	varRole:          "role",
+	varLog:           "log",
+	varCommit:        "commit",
+	varMatched:       "matched",
+	varDurableTerm:   "durableTerm",
+	varDurableVote:   "durableVote",
+	varDurableLog:    "durableLog",
+	varLeaderLog:     "leaderLog",
+	varLeaderCommit:  "leaderCommit",
+	varLongestCommit: "longestCommit",
+	varLastRead:      "lastRead",
+	varReadTerm:      "readTerm",
+	varReadFloor:     "readFloor",
+	varNoSuccessor:   "noSuccessor",
+	varConfirmed:     "confirmed",
+	varGrantedIndex:  "grantedIndex",
+	varReadIndex:     "readIndex",
 }
 
 // Program is the compiled specification. It is immutable, so groups can share it.
@@ -113,8 +125,10 @@ type Program struct {
 }
 
 // Compile compiles the specification, which takes a few milliseconds.
-func Compile() *Program {
-	source := spec.Raft()
+func Compile() *Program { return CompileExtension(spec.Raft()) }
+
+// CompileExtension compiles a specification that imports raft.spec.
+func CompileExtension(source *lang.Spec) *Program {
 	code, err := interp.Compile(source)
 	if err != nil {
 		panic(fmt.Sprintf("raftcheck: %v", err))
@@ -123,7 +137,11 @@ func Compile() *Program {
 		source: source, code: code,
 		follower: code.Constant("Follower"), candidate: code.Constant("Candidate"), leader: code.Constant("Leader"),
 	}
-	for i, s := range code.Steps() {
+	steps := code.Steps()
+	if source.Base != nil {
+		steps = steps[:len(source.Base.Steps)]
+	}
+	for i, s := range steps {
 		if i >= len(stepNames) || s.Name() != stepNames[i] {
 			panic(fmt.Sprintf("raftcheck: step %s of raft.spec is not at its place in stepNames", s.Name()))
 		}

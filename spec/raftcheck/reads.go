@@ -152,9 +152,14 @@ func (r *Replica) BeginRead() Read {
 
 // Serve reports that the client gets an answer from the state at an index.
 func (read Read) Serve(index uint64) {
+	read.Check(index)
+	read.End()
+}
+
+// Check is like Serve, but leaves the read open for the steps of an importing specification.
+func (read Read) Check(index uint64) {
 	if r := read.replica; r != nil {
 		r.take(stepServeRead, read.number, interp.Value(index))
-		read.End()
 	}
 }
 

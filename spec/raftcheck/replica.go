@@ -16,10 +16,8 @@ type Replica struct {
 	started bool
 	// wasVoter is set once the replica has occurred in a set of voters.
 	wasVoter bool
-	// learned is the commit index that was checked last.
-	learned uint64
-	disk    disk
-	reads   reads
+	disk     disk
+	reads    reads
 }
 
 var _ raft.Observer = (*Replica)(nil)
@@ -47,6 +45,10 @@ func (r *Replica) Observe(e raft.Event) {
 		}
 	case raft.EventAppend:
 		r.appendEntries(e.Entries)
+	case raft.EventMatch:
+		r.match(e.Index)
+	case raft.EventLearn:
+		r.followCommit(e.State.Commit, e.Index)
 	case raft.EventRestore:
 		r.restore(g.endingAt(e.Index, e.LogTerm))
 	case raft.EventCommit:
@@ -59,7 +61,6 @@ func (r *Replica) Observe(e raft.Event) {
 		r.grantOwnReads(&e)
 	case raft.EventOutput:
 		r.compare(e.Term, &e.State)
-		r.learn(e.State.Commit)
 		r.submit(e.Seq)
 		r.endCoreReads(e.Grants, e.ReadIDs)
 	}
@@ -104,25 +105,6 @@ func (r *Replica) lead(quorum []raft.ReplicaID) {
 	r.take(stepBecomeLeader, r.value, r.group.voterSet(quorum))
 }
 
-func (r *Replica) appendEntries(entries []raft.Entry) {
-	g := r.group
-	log := g.withEntries(r.get(varLog), entries)
-	if log == emptyLog && r.get(varLog) == emptyLog {
-		return // A new replica has received the bootstrap entry.
-	}
-	r.take(stepAppendEntries, r.value, log)
-	r.disk.truncate(g.logs, log)
-}
-
-// restore takes a snapshot. If the log has its entries already, only the commit index changes.
-func (r *Replica) restore(snapshot logValue) {
-	g := r.group
-	if !g.logs.isPrefix(snapshot, r.get(varLog)) {
-		r.take(stepInstallSnapshot, r.value, snapshot, g.commitTerm)
-		r.disk.truncate(g.logs, snapshot)
-	}
-}
-
 // commit advances the commit index of a leader. If it counts itself, it has acknowledged the
 // entries like any follower.
 func (r *Replica) commit(index uint64, quorum []raft.ReplicaID) {
@@ -132,32 +114,13 @@ func (r *Replica) commit(index uint64, quorum []raft.ReplicaID) {
 		r.take(stepAcknowledge, r.value, log)
 	}
 	r.take(stepAdvanceCommitIndex, r.value, log, g.voterSet(quorum))
-	if index > g.logs.length(g.get(varLeaderCommit, g.commitTerm)) {
-		g.commitTerm = r.get(varCurrentTerm)
-	}
 }
 
-func (r *Replica) learn(commit uint64) {
-	if g := r.group; commit > r.learned {
-		r.learned = commit
-		r.take(stepLearnCommitIndex, g.upTo(r.get(varLog), commit), g.commitTerm)
-	}
-}
-
-// Apply reports an entry that the state machine of the replica applies. It may come from the disk
-// instead of the core's memory, so its contents are checked too.
-func (r *Replica) Apply(e *raft.Entry) {
-	if g := r.group; r.active() && e.Index > g.logs.length(emptyLog) {
-		before := g.upTo(g.get(varLeaderCommit, g.commitTerm), e.Index-1)
-		r.take(stepLearnCommitIndex, g.withEntry(before, e), g.commitTerm)
-	}
-}
-
-// AnswerWrite reports that the node of the replica tells a client that the entry at an index has
+// ReportCommit reports that the node of the replica tells a client that the entry at an index has
 // taken effect.
-func (r *Replica) AnswerWrite(index uint64) {
-	if g := r.group; r.active() {
-		r.take(stepLearnCommitIndex, g.upTo(r.get(varLog), index), g.commitTerm)
+func (r *Replica) ReportCommit(index uint64) {
+	if r.active() {
+		r.take(stepReportCommit, r.value, r.group.upTo(r.get(varLog), index))
 	}
 }
 

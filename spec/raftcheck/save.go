@@ -17,7 +17,7 @@ type State string
 // Save returns the state of the group. At least one replica must have started, and no step may have
 // been rejected.
 func (g *Group) Save() State {
-	w := append(g.values[:0], g.commitTerm, interp.Value(len(g.ids)-1))
+	w := append(g.values[:0], interp.Value(len(g.ids)-1))
 	for _, id := range g.ids[1:] {
 		w = append(w, interp.Value(id))
 	}
@@ -45,14 +45,14 @@ func (g *Group) Load(s State) {
 		g.values, rest = append(g.values, interp.Value(v)), rest[n:]
 	}
 	in := reader{g.values}
-	g.rejection, g.commitTerm, g.ids = nil, in.next(), g.ids[:1]
+	g.rejection, g.ids = nil, g.ids[:1]
 	for range in.next() {
 		g.ids = append(g.ids, raft.ReplicaID(in.next()))
 	}
 	g.loadReplicas(&in)
 	if g.logs == nil {
 		g.logs = &logs{}
-		g.machine = g.program.code.Start(background(g.sets, g.logs))
+		g.startMachine()
 	}
 	g.loadLogs(&in)
 	g.machine.LoadState(in.rest)
@@ -98,7 +98,7 @@ func (g *Group) loadReplicas(in *reader) {
 }
 
 func (r *Replica) save(w []interp.Value) []interp.Value {
-	w = append(w, interp.Bool(r.started), interp.Bool(r.wasVoter), interp.Value(r.learned), r.disk.log)
+	w = append(w, interp.Bool(r.started), interp.Bool(r.wasVoter), r.disk.log)
 	w = append(w, interp.Value(len(r.disk.pending)))
 	for _, p := range r.disk.pending {
 		w = append(w, interp.Value(p.seq), p.stays)
@@ -113,7 +113,7 @@ func (r *Replica) save(w []interp.Value) []interp.Value {
 
 func (r *Replica) load(value replicaValue, in *reader) {
 	r.value, r.disk.pending, r.reads = value, r.disk.pending[:0], reads{}
-	r.started, r.wasVoter, r.learned, r.disk.log = in.next() != 0, in.next() != 0, uint64(in.next()), in.next()
+	r.started, r.wasVoter, r.disk.log = in.next() != 0, in.next() != 0, in.next()
 	for range in.next() {
 		r.disk.pending = append(r.disk.pending, pendingWrite{seq: uint64(in.next()), stays: in.next()})
 	}

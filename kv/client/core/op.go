@@ -258,6 +258,9 @@ type Completion struct {
 type Send struct {
 	Endpoint int
 	Request  *kvpb.Request
+	// Op is the same in all attempts of an operation. It is the result of Submit, unless the request
+	// is the core's own, or is for a part of a split operation.
+	Op OpID
 }
 
 // Dial asks the shell to connect to an address that the core learned from a leader hint or the

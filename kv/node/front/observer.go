@@ -34,6 +34,14 @@ type CutObserver interface {
 	PageRead(views machine.Cut)
 }
 
+// RequestOf returns the client's request that a writer of a replica stands for, or nil.
+func RequestOf(w replica.Writer) *kvpb.Request {
+	if q, ok := w.(*request); ok {
+		return q.req
+	}
+	return nil
+}
+
 // observeRead notifies the observer of a linearizable read.
 func (q *request) observeRead(m *machine.Machine) {
 	if q.Observer == nil || q.req.Stale {

@@ -37,7 +37,7 @@ type Watcher interface {
 	Sending(m *Member, to env.NodeID, channel env.Channel, payload []byte)
 	// Requested is called when a client's request reaches a node. answered, unless it is nil, is
 	// called with the node's response.
-	Requested(m *Member, req *kvpb.Request) (answered func(*kvpb.Response))
+	Requested(m *Member, client env.NodeID, req *kvpb.Request) (answered func(*kvpb.Response))
 	// Observer returns the observer for a node that starts, or nil.
 	Observer() node.Observer
 }

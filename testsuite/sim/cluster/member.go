@@ -31,7 +31,7 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 		panic("cluster: a client sent bytes that do not decode")
 	}
 	for _, req := range batch.Requests {
-		answered := m.cluster.watcher.Requested(m, req)
+		answered := m.cluster.watcher.Requested(m, from, req)
 		m.Request(req, func(resp *kvpb.Response) {
 			if (req.Kind == kvpb.RequestKind_WRITE || req.Kind == kvpb.RequestKind_KEYSPACE_WRITE) && resp.Code == kvpb.Code_OK {
 				m.cluster.watcher.Answering(m, raft.GroupID(resp.Partition), resp.Index)

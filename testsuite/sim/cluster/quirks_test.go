@@ -17,12 +17,12 @@ import (
 // blind is a watcher that sees nothing.
 type blind struct{}
 
-func (blind) Recovered(*Member)                                     {}
-func (blind) AfterTurn(*Member)                                     {}
-func (blind) Answering(*Member, raft.GroupID, uint64)               {}
-func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)      {}
-func (blind) Requested(*Member, *kvpb.Request) func(*kvpb.Response) { return nil }
-func (blind) Observer() node.Observer                               { return nil }
+func (blind) Recovered(*Member)                                                 {}
+func (blind) AfterTurn(*Member)                                                 {}
+func (blind) Answering(*Member, raft.GroupID, uint64)                           {}
+func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)                  {}
+func (blind) Requested(*Member, env.NodeID, *kvpb.Request) func(*kvpb.Response) { return nil }
+func (blind) Observer() node.Observer                                           { return nil }
 
 func init() { plan.Register([]plan.Workload{}) } // The nodes of these tests have no clients.
 

@@ -45,9 +45,15 @@ func (s *specification) followTxn(m *cluster.Member, req *kvpb.Request) (answere
 	}
 }
 
-// Applied implements machine.Observer. An applied entry concerns both specifications.
+// Loaded implements machine.Observer.
+func (s *specification) Loaded(m *machine.Machine) {
+	s.replica(m.Group(), m.Owner()).Load(m.Applied())
+	s.Checker.Loaded(m)
+}
+
+// Applied implements machine.Observer. An applied entry concerns all specifications.
 func (s *specification) Applied(m *machine.Machine, e *machine.AppliedEntry) {
-	s.replica(m.Group(), m.Owner()).Apply(e.Entry)
+	s.replica(m.Group(), m.Owner()).Apply(e)
 	s.Checker.Applied(m, e)
 }
 

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft"
@@ -13,15 +14,17 @@ import (
 // another client wrote the same key at just that time.
 const ReadIndex = "read-index"
 
-// Requested implements cluster.Watcher: it follows linearizable reads, lists and transactions from
-// their request to their response.
-func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+// Requested implements cluster.Watcher: it follows writes, linearizable reads, lists and
+// transactions from their request to their response.
+func (o *Oracle) Requested(m *cluster.Member, client env.NodeID, req *kvpb.Request) (answered func(*kvpb.Response)) {
 	switch req.Kind {
+	case kvpb.RequestKind_WRITE:
+		return o.specification.followWrite(client, req)
 	case kvpb.RequestKind_READ, kvpb.RequestKind_SCAN, kvpb.RequestKind_KEYSPACE_READ:
-		return o.followRead(m, req)
+		return o.followRead(m, client, req)
 	case kvpb.RequestKind_WATCH:
 		if req.WatchAfter == 0 {
-			return o.followWatchStart(m, req)
+			return o.followWatchStart(m, client, req)
 		}
 	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_CHECK:
 		return o.specification.followList(m, req)
@@ -31,7 +34,7 @@ func (o *Oracle) Requested(m *cluster.Member, req *kvpb.Request) (answered func(
 	return nil
 }
 
-func (o *Oracle) followRead(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
+func (o *Oracle) followRead(m *cluster.Member, client env.NodeID, req *kvpb.Request) (answered func(*kvpb.Response)) {
 	rep := m.Replica(raft.GroupID(req.Partition))
 	if rep == nil || req.Stale {
 		return nil
@@ -43,22 +46,18 @@ func (o *Oracle) followRead(m *cluster.Member, req *kvpb.Request) (answered func
 	case o.leases && rep.Raft().Status().Lease:
 		counter = "lease reads served"
 	}
-	read := o.specification.beginRead(rep.Group(), rep.ID())
+	responded := o.specification.followRead(rep, client, req)
 	return func(resp *kvpb.Response) {
-		if resp.Code != kvpb.Code_OK {
-			read.End()
-			return
-		}
-		read.Serve(resp.Index)
-		if counter != "" {
+		responded(resp)
+		if resp.Code == kvpb.Code_OK && counter != "" {
 			o.Count(counter, 1)
 		}
 	}
 }
 
 // followWatchStart checks the position of a new watch like the index of a read.
-func (o *Oracle) followWatchStart(m *cluster.Member, req *kvpb.Request) (answered func(*kvpb.Response)) {
-	committed, read := o.Committed(), o.followRead(m, req)
+func (o *Oracle) followWatchStart(m *cluster.Member, client env.NodeID, req *kvpb.Request) (answered func(*kvpb.Response)) {
+	committed, read := o.Committed(), o.followRead(m, client, req)
 	return func(resp *kvpb.Response) {
 		if resp.Code == kvpb.Code_OK {
 			o.ObserveRead(committed, req.Partition, resp.Index)

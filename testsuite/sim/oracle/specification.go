@@ -9,8 +9,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/commitcheck"
+	"github.com/holdfastdb/holdfast/spec/partitioncheck"
 	"github.com/holdfastdb/holdfast/spec/raftcheck"
 	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
 )
@@ -25,13 +27,17 @@ const stepPrefix = "specification step "
 // StepOf returns the step of the specification that a counter of the evidence counts, if it does.
 func StepOf(counter string) (step string, ok bool) { return strings.CutPrefix(counter, stepPrefix) }
 
-// raftProgram is compiled on first use, so that other commands do not pay for it.
-var raftProgram = sync.OnceValue(raftcheck.Compile)
+// partitionProgram is compiled on first use, so that other commands do not pay for it.
+var partitionProgram = sync.OnceValue(partitioncheck.Compile)
 
 // specification executes the specifications next to a cluster. It implements node.Observer.
 type specification struct {
-	oracle *Oracle
-	groups map[raft.GroupID]*raftcheck.Group
+	oracle     *Oracle
+	partitions map[raft.GroupID]*partitioncheck.Partition
+	// sent has the requests of observed clients, and writes the writes that have arrived and have no
+	// response yet.
+	sent   map[requestID]*partitioncheck.Request
+	writes map[*kvpb.Request]*partitioncheck.Request
 	// Checker follows two-phase commit. It has most methods of machine.Observer and
 	// node.RequestObserver.
 	*commitcheck.Checker
@@ -46,7 +52,8 @@ func newSpecification(o *Oracle) *specification {
 		return nil
 	}
 	return &specification{
-		oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, Checker: newCommitChecker(o),
+		oracle: o, partitions: map[raft.GroupID]*partitioncheck.Partition{}, Checker: newCommitChecker(o),
+		sent: map[requestID]*partitioncheck.Request{}, writes: map[*kvpb.Request]*partitioncheck.Request{},
 		checkedAt: map[*kvpb.Request]map[raft.GroupID]uint64{},
 	}
 }
@@ -59,21 +66,29 @@ func (o *Oracle) Observer() node.Observer {
 	return o.specification
 }
 
-func (s *specification) replica(group raft.GroupID, id raft.ReplicaID) *raftcheck.Replica {
-	g := s.groups[group]
-	if g == nil {
-		g = raftcheck.NewGroup(raftProgram())
-		g.OnRejection = func(r *raftcheck.Rejection) {
+func (s *specification) partition(group raft.GroupID) *partitioncheck.Partition {
+	p := s.partitions[group]
+	if p == nil {
+		p = partitioncheck.New(partitionProgram(), func(r *raftcheck.Rejection) {
 			s.oracle.Check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(group), r.Replica.Node()))
-		}
-		s.groups[group] = g
+		})
+		s.partitions[group] = p
 	}
-	return g.Replica(id)
+	return p
+}
+
+func (s *specification) replica(group raft.GroupID, id raft.ReplicaID) *partitioncheck.Replica {
+	return s.partition(group).Replica(id)
 }
 
 // Raft implements node.Observer.
 func (s *specification) Raft(group raft.GroupID, id raft.ReplicaID) raft.Observer {
-	return s.replica(group, id)
+	r := s.replica(group, id)
+	r.Proposing = func(position int) *partitioncheck.Request {
+		writers := s.oracle.cluster.Member(int(id.Node())).Replica(group).Proposing()
+		return s.writes[front.RequestOf(writers[position])]
+	}
+	return r
 }
 
 // Written implements node.Observer.
@@ -94,16 +109,8 @@ func (s *specification) sending(m *cluster.Member, payload []byte) {
 // answering takes the step for a write that a node reports as successful.
 func (s *specification) answering(m *cluster.Member, group raft.GroupID, index uint64) {
 	if rep := m.Replica(group); s != nil && rep != nil {
-		s.replica(rep.Group(), rep.ID()).AnswerWrite(index)
+		s.replica(rep.Group(), rep.ID()).ReportCommit(index)
 	}
-}
-
-// beginRead takes the step for a client's read that reaches a replica.
-func (s *specification) beginRead(group raft.GroupID, id raft.ReplicaID) raftcheck.Read {
-	if s == nil {
-		return raftcheck.Read{}
-	}
-	return s.replica(group, id).BeginRead()
 }
 
 // CountSteps adds to the evidence how often each step of the specifications was taken. It is called
@@ -112,7 +119,7 @@ func (o *Oracle) CountSteps() {
 	if o.specification == nil {
 		return
 	}
-	for _, g := range o.specification.groups {
+	for _, g := range o.specification.partitions {
 		for step, n := range g.Taken() {
 			o.Count(stepPrefix+step, n)
 		}

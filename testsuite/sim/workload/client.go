@@ -77,6 +77,7 @@ func (c *Client) Receive(from env.NodeID, payload []byte) {
 func (c *Client) Turn() {
 	out := c.Core.Output()
 	c.Send(out.Sends)
+	c.Completed(out.Done)
 	for i := range out.Done {
 		if d := &out.Done[i]; !c.deferOverloaded(d) {
 			c.complete(d)

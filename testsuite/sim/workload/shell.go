@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan/limits"
+	"github.com/holdfastdb/holdfast/testsuite/sim/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/sim/rules/control"
 )
 
@@ -20,6 +21,8 @@ type Shell struct {
 	armed       env.Instant
 	// rules checks the core of a client that was started with Boot, and is otherwise nil.
 	rules *control.Client
+	// steps checks it against the specification in the same case.
+	steps *oracle.Client
 }
 
 // incarnationShift is the position of the incarnation in a request id.
@@ -41,6 +44,7 @@ func (s *Shell) boot(r *Run, number int, h env.Host, small limits.Set) error {
 	err := s.Connect(cfg, h)
 	s.incarnation = r.Process(number).Incarnation() - 1
 	s.rules = control.NewClient(s.Core, &cfg, r.Oracle.Check)
+	s.steps = r.Oracle.Client(r.Process(number).ID())
 	return err
 }
 
@@ -87,6 +91,13 @@ func (s *Shell) Arm(at env.Instant) {
 	}
 }
 
+// Completed reports operations that have ended. It follows the Send of the same output.
+func (s *Shell) Completed(done []core.Completion) {
+	for i := range done {
+		s.steps.Completed(&done[i])
+	}
+}
+
 // Send sends one batch to each endpoint, in the order of the endpoints' first requests.
 func (s *Shell) Send(sends []core.Send) {
 	s.rules.Sending(s.Host.Now(), sends)
@@ -97,6 +108,7 @@ func (s *Shell) Send(sends []core.Send) {
 			order = append(order, x.Endpoint)
 		}
 		x.Request.Id |= s.incarnation << incarnationShift
+		s.steps.Sending(x)
 		batches[x.Endpoint] = append(batches[x.Endpoint], x.Request)
 	}
 	for _, endpoint := range order {

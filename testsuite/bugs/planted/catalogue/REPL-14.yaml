@@ -10,5 +10,9 @@ specification:
 edits:
   - package: raft
     func: Raft.advanceCommit
-    old: 'r.commit = max(r.commit, min(leaderCommit, r.following.matched))'
-    new: 'r.commit = max(r.commit, min(leaderCommit, r.log.last))'
+    old: |
+      if min(leaderCommit, r.following.matched) > r.commit {
+      	r.commit = min(leaderCommit, r.following.matched)
+    new: |
+      if min(leaderCommit, r.log.last) > r.commit {
+      	r.commit = min(leaderCommit, r.log.last)

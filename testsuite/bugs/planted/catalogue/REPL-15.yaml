@@ -10,5 +10,5 @@ specification:
 edits:
   - package: raft
     func: Raft.advanceCommit
-    old: 'r.commit = max(r.commit, min(leaderCommit, r.following.matched))'
-    new: 'r.commit = min(leaderCommit, r.following.matched)'
+    old: '> r.commit'
+    new: '!= r.commit'

@@ -113,6 +113,7 @@ func (l *lockClient) Turn() {
 		l.submitted = false
 		out := l.Core.Output()
 		l.send(out.Sends)
+		l.Completed(out.Done)
 		for i := range out.Done {
 			l.complete(&out.Done[i])
 		}
