@@ -61,10 +61,15 @@ func (c *Classification) validate() error {
 // coordinator of transactions.
 var classifiedPackages = []string{"raft", "kv/node", "kv/replica", "kv/watch", "kv/wal", "kv/txn"}
 
-// needsClassification reports whether the mutant may be a safety bug of Raft, of transactions or of
-// lists.
+// classifiedFamilies begin the IDs of the bugs that are classified in any package: those of applying
+// entries, reads, sessions, snapshots, transactions and lists.
+var classifiedFamilies = []string{"COMM", "READ", "SESS", "SNAP", "TXN", "LIST"}
+
+// needsClassification reports whether the mutant may be a safety bug in what the specifications are
+// about.
 func (m *Mutant) needsClassification() bool {
-	return strings.HasPrefix(m.ID, "TXN-") || strings.HasPrefix(m.ID, "LIST-") || slices.ContainsFunc(m.Edits, func(e overlay.Edit) bool {
+	family, _, _ := strings.Cut(m.ID, "-")
+	return slices.Contains(classifiedFamilies, family) || slices.ContainsFunc(m.Edits, func(e overlay.Edit) bool {
 		return slices.ContainsFunc(classifiedPackages, func(p string) bool { return strings.HasPrefix(e.Package+"/", p+"/") })
 	})
 }

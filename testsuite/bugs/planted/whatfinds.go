@@ -19,7 +19,7 @@ var oracles = slices.Concat(outside, []string{
 	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex,
 }, workloadOracles(), []string{
 	oracle.OracleElectionSafety, oracle.OracleLeaderAppendOnly, oracle.OracleLogMatching, oracle.OracleLeaderCompleteness,
-	oracle.OracleStateMachineSafety, oracle.OracleProgress, oracle.OracleStateHash, oracle.OracleDurability,
+	oracle.OracleProgress, oracle.OracleStateHash, oracle.OracleDurability,
 	oracle.OracleRecovery, oracle.OracleConfiguration,
 })
 

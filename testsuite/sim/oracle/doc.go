@@ -36,7 +36,6 @@
 //	LeaderAppendOnly    Figure 3: a leader only appends to its log
 //	LogMatching         Figure 3, §5.3: same index and term imply the same entry and prefix
 //	LeaderCompleteness  Figure 3, §5.4: committed entries are in all later leaders' logs
-//	StateMachineSafety  Figure 3, §5.4.3: one entry per index is applied
 //	Progress            term, commit, applied and match do not decrease
 //	StateHash           replicas at the same applied index have the same state
 //	Durability          an acknowledged write is on the disks of a majority

@@ -8,7 +8,6 @@ const (
 	OracleLeaderAppendOnly   = "leader-append-only"
 	OracleLogMatching        = "log-matching"
 	OracleLeaderCompleteness = "leader-completeness"
-	OracleStateMachineSafety = "state-machine-safety"
 	OracleProgress           = "monotone-progress"
 	OracleStateHash          = "state-hash"
 	OracleDurability         = "durability"

@@ -17,7 +17,6 @@ type groupWatch struct {
 	appendOnly *LeaderAppendOnly
 	matching   *LogMatching
 	complete   *LeaderCompleteness
-	machine    *StateMachineSafety
 	progress   *Progress
 	hashes     *StateHash
 	recovery   *Recovery
@@ -57,8 +56,8 @@ func newGroupWatch(o *Oracle, id raft.GroupID) *groupWatch {
 		Oracle: o, id: uint64(id), history: o.newHistory(id),
 		election: NewElectionSafety(), appendOnly: NewLeaderAppendOnly(),
 		matching: NewLogMatching(), complete: NewLeaderCompleteness(),
-		machine: NewStateMachineSafety(), progress: NewProgress(),
-		hashes: NewStateHash(), recovery: NewRecovery(),
+		progress: NewProgress(),
+		hashes:   NewStateHash(), recovery: NewRecovery(),
 		durability: NewDurability(), configs: NewConfigurations(),
 		arrived: make(map[raft.ReplicaID]bool), transfers: make(map[raft.ReplicaID]uint64),
 		lease: newLeases(),
@@ -126,7 +125,6 @@ func (o *groupWatch) forget() {
 	o.forgotten = lowest
 	o.matching.Forget(o.id, lowest)
 	o.complete.Forget(o.id, lowest)
-	o.machine.Forget(o.id, lowest)
 	o.hashes.Forget(o.id, lowest)
 	o.durability.Forget(o.id, lowest)
 	o.configs.Forget(o.id, lowest)

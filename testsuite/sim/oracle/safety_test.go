@@ -119,37 +119,6 @@ func TestLeaderCompleteness(t *testing.T) {
 	green(t, o.ObserveLeader(c, 5, logOf(0, 9, 9, 4)))
 }
 
-// Goal: Figure 3, state machine safety. Method: equal entries, replay after a restart and a
-// snapshot are fine; a difference, a gap, a repetition, a restart ahead and a wrong snapshot are
-// not.
-func TestStateMachineSafety(t *testing.T) {
-	o := oracle.NewStateMachineSafety()
-	for _, r := range []replica{a, b} {
-		green(t, o.ObserveApply(r, entry{1, 1, 0xa}))
-		green(t, o.ObserveApply(r, entry{2, 1, 0xb}))
-	}
-	green(t, o.ObserveRestart(a, 1))
-	green(t, o.ObserveApply(a, entry{2, 1, 0xb}))
-	green(t, o.ObserveApply(a, entry{3, 2, 0xc}))
-	green(t, o.ObserveSnapshot(b, 3, 2))
-	green(t, o.ObserveApply(b, entry{4, 2, 0xd}))
-	require.EqualValues(t, 4, o.Applied(b))
-
-	red(t, "state-machine-safety/different-entries", a, o.ObserveApply(a, entry{4, 2, 0xe}))
-	red(t, "state-machine-safety/applied-twice", a, o.ObserveApply(a, entry{4, 2, 0xd}))
-	red(t, "state-machine-safety/gap", a, o.ObserveApply(a, entry{6, 2, 0xe}))
-	red(t, "state-machine-safety/gap", c, o.ObserveApply(c, entry{2, 1, 0xb}))
-	red(t, "state-machine-safety/snapshot-term", c, o.ObserveSnapshot(c, 3, 1))
-	red(t, "state-machine-safety/snapshot-back", c, o.ObserveSnapshot(c, 2, 1))
-	red(t, "state-machine-safety/restarted-ahead", a, o.ObserveRestart(a, 9))
-	green(t, o.ObserveRestart(c, 0))
-	green(t, o.ObserveApply(c, entry{1, 1, 0xa}))
-	red(t, "state-machine-safety/different-entries", c, o.ObserveApply(c, entry{2, 2, 0xb}))
-	o.Forget(1, 2)
-	green(t, o.ObserveRestart(c, 1))
-	green(t, o.ObserveApply(c, entry{2, 2, 0xb}))
-}
-
 // Goal: nothing goes back within an incarnation or a leadership. Method: each field in turn.
 func TestProgress(t *testing.T) {
 	type at = oracle.Position

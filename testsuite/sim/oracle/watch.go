@@ -23,12 +23,10 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	w.committed = w.base // its committed entries are reported in its first turn, in case no other replica did
 	w.applied, _ = rep.Applied()
 	w.baseTerm, _ = core.TermAt(w.base)
-	// A job may have installed a snapshot or applied entries, although the crash came before its
-	// completion.
+	// A job may have installed a snapshot, although the crash came before its completion.
 	mark, installs := rep.SnapshotReceiver().Installed()
 	w.installs = installs
-	installedUnseen := mark.Index > o.machine.Applied(r)
-	if before := o.nodes[m.Number]; installedUnseen && before != nil && of(before.replica) == r {
+	if before := o.nodes[m.Number]; before != nil && of(before.replica) == r && mark.Index > before.applied {
 		o.observeConflict(before, core.Term(), mark)
 	}
 	o.nodes[m.Number] = w
@@ -41,17 +39,6 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	o.arrival(m, rep.ID())
 	o.baseConfig(w, core)
 	o.readLog(w, core.Durable()) // a message in the same turn may have brought more already
-	if installedUnseen {
-		o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
-	}
-	for i := o.machine.Applied(r); i < w.applied; i++ {
-		e, ok := w.entry(i + 1)
-		if !ok {
-			break
-		}
-		o.Check(o.machine.ObserveApply(r, e))
-	}
-	o.Check(o.machine.ObserveRestart(r, w.applied))
 	return w
 }
 
@@ -224,7 +211,6 @@ func (o *groupWatch) observeInstall(w *watched, core *raft.Raft) {
 	w.installs = installs
 	o.Count("snapshots installed", 1)
 	r := of(w.replica)
-	o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
 	w.applied, w.committed = max(w.applied, mark.Index), max(w.committed, mark.Index)
 	o.observeConflict(w, core.Term(), mark)
 	if w.termAt(mark.Index) != mark.Term || mark.Index > w.last() {
@@ -323,11 +309,7 @@ func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r Replica) 
 	if applied == w.applied {
 		return
 	}
-	for ; w.applied < applied && w.applied < w.last(); w.applied++ {
-		if e, ok := w.entry(w.applied + 1); ok {
-			o.Check(o.machine.ObserveApply(r, e))
-		}
-	}
+	w.applied = applied
 	o.Check(o.hashes.ObserveStateHash(r, applied, hash))
 }
 

@@ -3,7 +3,7 @@ title: entries of earlier terms are committed by counting replicas (Figure 8)
 origin: external
 source: logcabin#44, PySyncObj#169
 quick: true
-oracles: [core-invariant, leader-completeness, crash, state-machine-safety]
+oracles: [core-invariant, leader-completeness, crash]
 specification:
   class: covered
   rule: AdvanceCommitIndex/current-term

@@ -3,7 +3,7 @@ title: learners count in quorums of commits, votes and reads
 origin: external
 source: "KAFKA-16530 (apache/kafka PR#16079: high watermark must follow the voter set)"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: AdvanceCommitIndex/new-majority

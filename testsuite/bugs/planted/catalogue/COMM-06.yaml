@@ -3,7 +3,7 @@ title: the leader counts its own entry before it is durable
 origin: external
 source: openraft a9f696a9, d-engine#446
 quick: true
-oracles: [core-invariant, leader-completeness, state-machine-safety, durability]
+oracles: [core-invariant, leader-completeness, durability]
 specification:
   class: covered
   rule: Acknowledge/entries-durable

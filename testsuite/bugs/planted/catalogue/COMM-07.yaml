@@ -2,7 +2,7 @@ id: COMM-07
 title: a single-voter group acknowledges a write before it is durable
 origin: external
 source: "etcd-io/etcd#14370, etcd-io/raft 437bcb8"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: Acknowledge/entries-durable

@@ -2,7 +2,7 @@ id: COMM-10
 title: a client that waits for an index gets the result of any entry there
 origin: external
 source: MIT 6.824 student guide ; databendlabs/openraft 43dd8b6f
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, leases, counters]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, leases, counters]
 specification:
   class: outside
   reason: The specification does not include the responses to writes.

@@ -3,7 +3,7 @@ title: the applied index is saved ahead of the state it describes
 origin: external
 source: "etcd v3.5 post-mortem, etcd-io/etcd#13766, PR#12855"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - package: kv/machine
     func: store.commit

@@ -3,7 +3,7 @@ title: the state is saved ahead of the applied index, so entries are applied twi
 origin: external
 source: "etcd-io/etcd#13514; hashicorp/raft#142; shaj13/raft#27"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - package: kv/machine
     func: store.commit

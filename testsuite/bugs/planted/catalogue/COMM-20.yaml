@@ -3,7 +3,7 @@ title: entries are applied to the state machine before they are committed
 origin: external
 source: "elastic/elasticsearch#20031 (dirty reads); aphyr RethinkDB 2.2.3 report (dirty reads)"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

@@ -2,7 +2,7 @@ id: DISK-05
 title: checksums of the log are not verified
 origin: external
 source: "FAST'17; nats#7549; tikv/raft-engine e55641f (tail block corruption undetected)"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

@@ -3,7 +3,7 @@ title: a new segment is used without fsync of its directory
 origin: own
 source: ALICE (OSDI'14) class
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: Restart/keeps-entries

@@ -3,7 +3,7 @@ title: a node that lost its disk restarts with the same replica id
 origin: external
 source: "nats-io/nats-server#6888, #2792; cockroachdb/cockroach#756"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: Restart/keeps-term

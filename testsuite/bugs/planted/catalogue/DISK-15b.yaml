@@ -3,7 +3,7 @@ title: a node that lost its disk re-creates the initial replicas of partitions
 origin: external
 source: "nats-io/nats-server#6888, #2792; cockroachdb/cockroach#756"
 sharded: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, placement, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, placement, crash]
 edits:
   - package: kv/placement
     func: State.InitialGroups

@@ -3,7 +3,7 @@ title: a log that lost its newest segment is accepted as a shorter one
 origin: own
 source: Holdfast, found in real use
 seeds: 10000
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: Restart/keeps-term

@@ -2,7 +2,7 @@ id: DISK-16b
 title: batches are written to a new segment before its existence is recorded
 origin: own
 source: Holdfast, found in real use
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, crash]
 seeds: 10000
 specification:
   class: covered

@@ -3,7 +3,7 @@ title: a duplicated vote counts twice
 origin: external
 source: akka-raft#45, coyote-samples#8 (votes++ instead of votes[from])
 seeds: 20000
-oracles: [election-safety, leadership, core-invariant, crash, leader-completeness, log-matching, state-machine-safety, linearizability, read-index]
+oracles: [election-safety, leadership, core-invariant, crash, leader-completeness, log-matching, linearizability, read-index]
 specification:
   class: covered
   rule: BecomeLeader/votes-sent

@@ -2,7 +2,7 @@ id: ELEC-15
 title: votes of all members count together, as if there were one set of voters
 origin: external
 source: "ktoso/akka-raft#49; hashicorp/raft 38cb186 (#477), 6b4e320 (#526); microsoft/CCF#5929"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 seeds: 50000
 specification:
   class: covered

@@ -4,7 +4,7 @@ origin: own
 source: Holdfast, seeds 30 and 56 with partitions
 sharded: true
 quick: true
-oracles: [liveness, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [liveness, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: other-layer
 edits:

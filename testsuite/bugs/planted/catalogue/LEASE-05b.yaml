@@ -2,7 +2,7 @@ id: LEASE-05b
 title: with read leases, voters grant votes although they hear from a leader
 origin: external
 source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
-oracles: [leadership, core-invariant, election-safety, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [leadership, core-invariant, election-safety, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: outside
   rule: GrantLeaseRead/lease-valid

@@ -2,7 +2,7 @@ id: LEVEL-04
 title: the metadata group is raised though one of its members has not confirmed that it supports the feature level
 origin: own
 source: Holdfast, testsuite/testdata/kept/founder-with-an-older-program.json
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 sharded: true
 specification:

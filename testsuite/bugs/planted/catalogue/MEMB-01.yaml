@@ -3,7 +3,7 @@ title: a leader that has committed nothing in its term changes one voter at a ti
 origin: own
 source: Ongaro raft-dev 2015
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LeaderAppend/committed-in-term

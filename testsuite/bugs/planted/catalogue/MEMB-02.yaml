@@ -2,7 +2,7 @@ id: MEMB-02
 title: several membership changes may be uncommitted at a time
 origin: external
 source: RedisLabs/raft da936a9 (removals were exempt)
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LeaderAppend/one-change-at-a-time

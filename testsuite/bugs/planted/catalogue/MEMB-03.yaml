@@ -3,7 +3,7 @@ title: a configuration comes into effect when it is committed, not when it is ap
 origin: external
 source: "etcd-io/etcd#11284 (hicqu's two-leader example), #2397, #7625; tbg in cockroach PR#36098"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: AdvanceCommitIndex/new-majority

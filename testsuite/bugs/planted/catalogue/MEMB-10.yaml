@@ -3,7 +3,7 @@ title: a leader that is removed still counts itself
 origin: external
 source: "Raft thesis 4.2.2; apache/kafka PR#16079 (KAFKA-16530)"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: AdvanceCommitIndex/new-majority

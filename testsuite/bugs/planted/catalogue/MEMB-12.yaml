@@ -2,7 +2,7 @@ id: MEMB-12
 title: a learner is promoted before it has caught up
 origin: external
 source: "async-raft/async-raft#113"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 specification:
   class: not-safety

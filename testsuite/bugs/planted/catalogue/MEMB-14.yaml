@@ -2,7 +2,7 @@ id: MEMB-14
 title: a new replica inherits its predecessor's term and entries
 origin: external
 source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 plan: MEMB-11
 specification:
   class: covered

@@ -3,7 +3,7 @@ title: the leader serves reads without confirming its leadership
 origin: external
 source: "consul#54, Xline#870"
 seeds: 20000
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: GrantReadIndex/is-quorum

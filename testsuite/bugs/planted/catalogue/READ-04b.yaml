@@ -2,7 +2,7 @@ id: READ-04b
 title: the read index sent to followers is the commit index that was last handed to the disk
 origin: external
 source: "tikv/tikv PR#9239 (#9208), #9351"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: GrantReadIndex/includes-commits

@@ -2,7 +2,7 @@ id: READ-07
 title: learners and outgoing members are counted for reads like voters
 origin: external
 source: "etcd-io/etcd PR#10864 (maintainer comment on the ReadIndex bug); bootjp/elastickv 9adc6b46"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 seeds: 10000
 specification:
   class: covered

@@ -3,7 +3,7 @@ title: a follower moves its commit index to the read index, though its log may n
 origin: external
 source: "scylladb/scylladb PR#29216"
 seeds: 10000
-oracles: [core-invariant/RAFT-20, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant/RAFT-20, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

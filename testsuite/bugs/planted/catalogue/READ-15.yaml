@@ -2,7 +2,7 @@ id: READ-15
 title: an installed snapshot replaces the state, but not the rows in the cache
 origin: external
 source: "facebook/rocksdb#4122"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 edits:
   - package: kv/machine
     func: Machine.Install

@@ -3,7 +3,7 @@ title: a follower does not invalidate the cached rows that it overwrites, and se
 origin: external
 source: "facebook/rocksdb#4122"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - package: kv/machine
     func: store.updateRows

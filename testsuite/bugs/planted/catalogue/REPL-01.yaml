@@ -3,7 +3,7 @@ title: an append without entries skips the consistency check
 origin: external
 source: "MIT 6.824 student guide (check 2); related camunda/camunda PR#30354"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

@@ -3,7 +3,7 @@ title: entries of a late append that the snapshot covers are appended again at t
 origin: external
 source: "willemt/raft PR#118.1 (SandTable WRaft#1); fixed in RedisLabs/raft #148 (7be57f3)"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 specification:
   class: covered
   rule: AppendEntries/matches-leader

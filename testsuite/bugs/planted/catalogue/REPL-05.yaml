@@ -3,7 +3,7 @@ title: an entry that exists with another term is kept instead of replaced
 origin: own
 source: Raft paper §5.3, a common mistake
 quick: true
-oracles: [liveness, log-matching, state-machine-safety, crash, core-invariant, leader-completeness, recovery, node-failure]
+oracles: [liveness, log-matching, crash, core-invariant, leader-completeness, recovery, node-failure]
 specification:
   class: covered
   rule: AdvanceCommitIndex/acknowledgements-sent

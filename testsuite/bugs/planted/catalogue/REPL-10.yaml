@@ -3,7 +3,7 @@ title: the match index is taken from the leader's current log instead of the res
 origin: own
 source: MIT 6.824 student guide
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 specification:
   class: covered
   rule: AdvanceCommitIndex/acknowledgements-sent

@@ -3,7 +3,7 @@ title: a follower commits up to the leader's commit index without knowing that i
 origin: external
 source: MIT 6.824 student guide, KAFKA-14704
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

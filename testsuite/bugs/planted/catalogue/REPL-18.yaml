@@ -3,7 +3,7 @@ title: entries after a gap are appended
 origin: external
 source: MIT 6.824 student guide; rabbitmq/ra f68c255a (gaps silently accepted after WAL crash)
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 specification:
   class: covered
   rule: LearnCommitIndex/is-committed

@@ -3,7 +3,7 @@ title: entries in memory are not truncated with the log
 origin: own
 source: no system in particular (log-cache bugs, e.g. hashicorp LogCache / TiKV entry cache)
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
   rule: Acknowledge/entries-durable

@@ -3,7 +3,7 @@ title: sessions and their results are not part of a snapshot
 origin: external
 source: "MIT 6.824 student guide (must be part of the state machine); rabbitmq/ra#145"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - package: kv/machine
     func: Export.scan

@@ -2,7 +2,7 @@ id: SESS-02
 title: the last use of sessions is not part of a snapshot
 origin: external
 source: logcabin 445f383
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 seeds: 20000
 edits:
   - package: kv/machine

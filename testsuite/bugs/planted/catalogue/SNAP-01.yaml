@@ -3,7 +3,7 @@ title: a snapshot's position is one ahead of its data
 origin: external
 source: "PsiACE/riteraft#22 (#8, analysis by a TiKV engineer); lni/dragonboat 7d5dc73"
 quick: true
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 edits:
   - package: kv/machine
     func: Export.Position

@@ -3,7 +3,7 @@ title: an installed snapshot is not flushed before the log moves to it
 origin: own
 source: ALICE (OSDI'14) class
 seeds: 20000
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 edits:
   - package: kv/machine
     func: Machine.swapImages

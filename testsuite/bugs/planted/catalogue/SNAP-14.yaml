@@ -3,7 +3,7 @@ title: entries left in the first segment are counted from the snapshot's index o
 origin: external
 source: canonical/raft a3de078 (found by Jepsen)
 seeds: 10000
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, crash]
+oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, crash]
 specification:
   class: covered
   reason: The core refuses to start from the inconsistent log, and a replica that does not start takes no step.

@@ -54,10 +54,11 @@ func (r *replica) checkFollower(in *input) {
 		return
 	}
 	response := in.response(raft.MsgAppendResp)
-	if rejected := response != nil && response.Reject; rejected == in.hasPrevious {
-		r.broken("append-consistency", "responds with Reject set to %t to an append after entry %d of term %d; its log has that entry: %t",
-			rejected, in.LogIndex, in.LogTerm, in.hasPrevious)
-	} else if !rejected {
+	switch refused := response != nil && response.Reject; {
+	case !in.hasPrevious: // The specification checks that such an append has no effect.
+	case refused:
+		r.broken("append-refused", "refuses an append after entry %d of term %d, although its log has that entry", in.LogIndex, in.LogTerm)
+	default:
 		r.checkAccepted(in)
 	}
 }

@@ -108,8 +108,6 @@ type single struct {
 	input history.Input
 	// final is nil unless this is an attempt of a final operation.
 	final *final
-	// committed holds the commit indexes at the start of a linearizable read.
-	committed []uint64
 }
 
 var kinds = map[history.Kind]core.Kind{
@@ -136,9 +134,6 @@ func (d *Driver) submit(c *workload.Client, op *plan.Operation, f *final) {
 	}
 	s := d.invoke(c, &in)
 	s.final = f
-	if in.Kind == history.Get && !in.Stale {
-		s.committed = d.run.Oracle.Committed()
-	}
 	c.Begin(s)
 	c.Submit(s, spec)
 }
@@ -179,9 +174,6 @@ func (s *single) record(c *workload.Client, outcome core.Outcome, err error, r *
 		result = resultOf(&s.input, r)
 		if known, ok := s.input.Known(&result); ok && !s.input.Stale {
 			c.Seen[s.input.Key] = known
-		}
-		if s.committed != nil {
-			s.run.Oracle.ObserveRead(s.committed, r.Partition, r.Index)
 		}
 		s.run.Acknowledged()
 	}
