@@ -38,8 +38,6 @@
 (axiom parts-of-state (forall ((a Map) (b Map) (c Map))
   (! (let ((s (stateOf a b c))) (and (= (data s) a) (= (sessions s) b) (= (results s) c)))
     :pattern ((stateOf a b c)))))
-(axiom entries-are-consecutive (forall ((a Log) (b Log))
-  (=> (extends b a) (= (length b) (+ (length a) 1)))))
 
 (define initial () State (stateOf emptyMap emptyMap emptyMap))
 

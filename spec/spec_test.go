@@ -21,9 +21,9 @@ import (
 )
 
 // implementation are the packages that take the steps.
-var implementation = []string{"../raft", "../kv/node", "../kv/node/front", "../kv/replica", "../kv/txn", "../kv/machine"}
+var implementation = []string{"../raft", "../kv/node", "../kv/node/front", "../kv/replica", "../kv/txn", "../kv/machine", "../kv/client/core"}
 
-func specifications() []*lang.Spec { return []*lang.Spec{spec.Raft(), spec.Commit()} }
+func specifications() []*lang.Spec { return []*lang.Spec{spec.Raft(), spec.Partition(), spec.Commit()} }
 
 func read(t *testing.T, path string) string {
 	text, err := os.ReadFile(path)
@@ -82,7 +82,7 @@ func TestStepsNameTheirGoFunctions(t *testing.T) {
 		for _, name := range goNames(text) {
 			require.True(t, declared[name], "%s names %s, which does not exist: follow the code", s.Name, name)
 		}
-		for _, step := range s.Steps {
+		for _, step := range s.OwnSteps() {
 			comment := regexp.MustCompile(`(?m)(?:^;.*\n)+\(step ` + step.Name + ` `).FindString(text)
 			require.NotEmpty(t, goNames(comment), "%s: the comment of %s names no Go function", s.Name, step.Name)
 		}
@@ -98,8 +98,8 @@ func TestCitedInvariantsExist(t *testing.T) {
 	for _, dir := range implementation {
 		contracts += read(t, dir+"/doc.go")
 	}
-	for _, path := range []string{"raft.spec", "commit.spec", page} {
-		for _, id := range regexp.MustCompile(`\b(?:RAFT|REP|NODE|TPC|MACH)-\d+\b`).FindAllString(read(t, path), -1) {
+	for _, path := range []string{"raft.spec", "partition.spec", "commit.spec", page} {
+		for _, id := range regexp.MustCompile(`\b(?:RAFT|REP|NODE|TPC|MACH|CORE)-\d+\b`).FindAllString(read(t, path), -1) {
 			require.Regexp(t, `(?m)^//\s+`+id+` `, contracts, "%s cites %s", path, id)
 		}
 	}
@@ -114,7 +114,7 @@ func TestThePageDescribesTheSpecifications(t *testing.T) {
 	rules := map[string]bool{}
 	for _, s := range specifications() {
 		guards, theorems := 0, 0
-		for _, step := range s.Steps {
+		for _, step := range s.OwnSteps() {
 			for _, guard := range step.Guards {
 				guards++
 				rules[step.Name+"/"+guard.Name] = true
@@ -127,7 +127,7 @@ func TestThePageDescribesTheSpecifications(t *testing.T) {
 			}
 		}
 		require.Contains(t, text, fmt.Sprintf("/%s) | %d | %d | %d | %d | %d | %d |",
-			s.Name, len(s.Steps), guards, len(s.Axioms), len(s.Invariants), theorems, len(proof.Goals(s))))
+			s.Name, len(s.OwnSteps()), guards, len(s.OwnAxioms()), len(s.Invariants), theorems, len(proof.Goals(s))))
 	}
 	cited := regexp.MustCompile("[`/]([A-Z]\\w+/[a-z-]+)`").FindAllStringSubmatch(text, -1)
 	require.NotEmpty(t, cited)
@@ -140,7 +140,7 @@ func TestThePageDescribesTheSpecifications(t *testing.T) {
 func TestNamesOfStepsAreUnique(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range specifications() {
-		for _, step := range s.Steps {
+		for _, step := range s.OwnSteps() {
 			require.False(t, seen[step.Name], step.Name)
 			seen[step.Name] = true
 		}
@@ -151,7 +151,7 @@ func TestNamesOfStepsAreUnique(t *testing.T) {
 func TestThePageListsTheAssumedGuards(t *testing.T) {
 	var assumed, listed []string
 	for _, s := range specifications() {
-		for _, step := range s.Steps {
+		for _, step := range s.OwnSteps() {
 			for _, guard := range step.Assumed {
 				assumed = append(assumed, step.Name+"/"+guard.Name)
 			}

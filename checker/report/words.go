@@ -39,7 +39,7 @@ var properties = map[string]string{
 	"recovery":             "A node's term, vote and acknowledged entries survive a crash.",
 	"configuration":        "The members of a group change only by legal steps, one at a time, and only former members are notified that they were removed.",
 	"placement":            "Partition tables only get newer, destroyed replicas stay destroyed, and without moves each partition is where the table says.",
-	"specification":        "Each step of Raft and of two-phase commit is one that their proved specifications allow.",
+	"specification":        "Each step of Raft, of a partition and of two-phase commit is one that their proved specifications allow.",
 	"core-invariant":       "The consensus core keeps the invariants of its own state.",
 	"node-failure":         "A node does not stop serving without a cause.",
 	"crash":                "No program panics.",

@@ -101,8 +101,8 @@
 // it has checked, which also covers the keys that do not exist. From LevelDeletion on, a command
 // can delete a range. If it is prepared, it holds an exclusive lock on that range.
 //
-// spec/commit.spec specifies these rules, and tests check each entry against it through an
-// Observer.
+// spec/commit.spec specifies these rules, and spec/partition.spec those of sessions. Tests check
+// each entry against both through an Observer.
 //
 // # Raft snapshots
 //

@@ -30,9 +30,11 @@ func TestScriptsTakeEveryKindOfStep(t *testing.T) {
 	t.Logf("%d of %d scripts are checked, and take %d steps: %v", scripts-len(unchecked), scripts, steps, taken)
 	require.Equal(t, []string{"fast_backtracking.txt"}, unchecked)
 
-	// The core only grants reads. Its shell serves them.
-	require.Contains(t, taken, "ServeRead")
-	delete(taken, "ServeRead")
+	// Only a shell responds to clients.
+	for _, step := range []string{"ServeRead", "ReportCommit"} {
+		require.Contains(t, taken, step)
+		delete(taken, step)
+	}
 	for step, n := range taken {
 		require.Positive(t, n, "no script takes the step %s", step)
 	}

@@ -22,6 +22,8 @@ type Replica struct {
 	proposals map[uint64][]proposal
 }
 
+var _ raft.Observer = (*Replica)(nil)
+
 type proposal struct {
 	request *Request
 	term    uint64

@@ -74,6 +74,17 @@ func TestFailuresAreReported(t *testing.T) {
 	}
 }
 
+// Goal: an importing specification can use a theorem of its base, and the steps of the base must
+// preserve its invariants (PROOF-5). Method: two claims about a copy of a counter that only grows.
+func TestImportsAreProvedTogether(t *testing.T) {
+	requireSolvers(t)
+	file := writeSpec(t, `(import counter.spec) (var copy () Int 0) (step Copy () (use not-negative) (set copy x))
+		(invariant behind (from) (<= 0 copy x)) (invariant equal (from) (= copy x))`)
+	counter := `(var x () Int 0) (step Inc () (set x (+ x 1))) (invariant grows (>= x 0)) (theorem not-negative () (>= x 0))`
+	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(file), "counter.spec"), []byte(counter), 0o644))
+	require.Contains(t, command(t, exitFailed, "-solver", "z3", file), "\n  FAILED z3: Inc/equal: sat\n  z3: 5 of 6 goals proved\n")
+}
+
 // Goal: the flags for authors select checks and keep scripts, and a failure in one file is not
 // hidden by a later file. Method: a specification with one false and one true lemma.
 func TestFlagsSelectChecksAndKeepScripts(t *testing.T) {

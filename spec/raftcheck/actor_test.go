@@ -13,6 +13,7 @@ var program = raftcheck.Compile()
 // actor reports whatever events a test asks for, also those that no correct core would.
 type actor struct {
 	*raftcheck.Replica
+	group   *raftcheck.Group
 	id      raft.ReplicaID
 	voters  []raft.ReplicaID
 	term    uint64
@@ -33,7 +34,7 @@ type cast struct {
 func newCast() *cast {
 	g := raftcheck.NewGroup(program)
 	start := func(id raft.ReplicaID) *actor {
-		x := &actor{Replica: g.Replica(id), id: id, voters: ids(1, 2, 3)}
+		x := &actor{Replica: g.Replica(id), group: g, id: id, voters: ids(1, 2, 3)}
 		x.restart(0, 0, nil)
 		return x
 	}
@@ -67,10 +68,14 @@ func (x *actor) last() (index, term uint64) {
 }
 
 func (x *actor) restart(term uint64, vote raft.ReplicaID, log []raft.Entry) {
-	x.term, x.vote, x.role, x.log, x.commit, x.seq = term, vote, raft.Follower, slices.Clone(log), 0, 0
+	x.restartAt(term, vote, log, 0)
+}
+
+func (x *actor) restartAt(term uint64, vote raft.ReplicaID, log []raft.Entry, commit uint64) {
+	x.term, x.vote, x.role, x.log, x.commit, x.seq = term, vote, raft.Follower, slices.Clone(log), commit, 0
 	x.tell(raft.Event{
 		Kind: raft.EventStart, Config: &raft.Config{Voters: x.voters},
-		Restored: &raft.Restored{HardState: raft.HardState{Term: term, Vote: vote}, LastIndex: uint64(len(log)), Tail: log},
+		Restored: &raft.Restored{HardState: raft.HardState{Term: term, Vote: vote, Commit: commit}, LastIndex: uint64(len(log)), Tail: log},
 	})
 }
 
@@ -171,6 +176,23 @@ func configOf(voters, outgoing []raft.ReplicaID) *confchange.Config {
 func (x *actor) appendEntries(entries ...raft.Entry) {
 	x.log = append(slices.Clone(x.log[:entries[0].Index-1]), entries...)
 	x.tell(raft.Event{Kind: raft.EventAppend, Entries: entries})
+}
+
+func (x *actor) match(index uint64) { x.tell(raft.Event{Kind: raft.EventMatch, Index: index}) }
+
+// learn commits up to an index, after the leader has sent its commit index.
+func (x *actor) learn(index, sent uint64) {
+	x.commit = index
+	x.tell(raft.Event{Kind: raft.EventLearn, Index: sent, State: raft.ObservedState{Commit: index}})
+}
+
+// diverge gives the leader of term 1 an entry that the leader of term 2 replaces, and lets it follow
+// that leader.
+func (x *actor) diverge(successor, voter *actor) {
+	x.propose("lost")
+	successor.win(voter)
+	successor.propose("kept")
+	x.follow(successor.term)
 }
 
 func (x *actor) acknowledge(index uint64) {

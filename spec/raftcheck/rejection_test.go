@@ -34,13 +34,41 @@ var breaches = map[string]func(a, b, c *actor){
 		a.configure(ids(1, 2), nil)
 	},
 	"AppendEntries/is-follower":              func(a, _, c *actor) { c.campaign(); c.appendEntries(a.log...) },
-	"AppendEntries/matches-leader":           func(_, _, c *actor) { c.appendEntries(raft.Entry{Index: 1, Term: 1, Data: []byte("other")}) },
+	"AppendEntries/was-sent":                 func(_, _, c *actor) { c.appendEntries(raft.Entry{Index: 1, Term: 1, Data: []byte("other")}) },
 	"AppendEntries/truncates-only-conflicts": func(a, b, _ *actor) { a.propose("x"); a.replicate(b); b.appendEntries(a.log[0]) },
-	"InstallSnapshot/is-follower":            func(a, _, c *actor) { c.campaign(); c.restore(a.log) },
-	"InstallSnapshot/is-committed":           func(a, _, c *actor) { a.propose("x"); c.restore(a.log) },
-	"InstallSnapshot/term-known":             func(a, _, c *actor) { c.restart(0, 0, nil); c.restore(a.log) },
-	"Acknowledge/term-durable":               func(_, b, _ *actor) { b.follow(2); b.acknowledge(1) },
-	"Acknowledge/entries-durable":            func(a, b, _ *actor) { a.propose("x"); b.appendEntries(a.log[1]); b.submit(); b.acknowledge(2) },
+	"AppendEntries/previous-index": func(a, _, c *actor) {
+		a.propose("x")
+		c.tell(raft.Event{Kind: raft.EventAppend, Entries: a.log[1:]})
+	},
+	"AppendEntries/previous-term": func(a, b, c *actor) { a.diverge(b, c); b.propose("x"); a.appendEntries(b.log[2]) },
+	"AppendEntries/keeps-commit": func(a, b, c *actor) {
+		// The leader of term 3 commits an entry of term 1, which that of term 2 has never had.
+		a.propose("x")
+		b.win(c)
+		b.propose("lost")
+		a.follow(2)
+		a.win(c)
+		a.propose("y")
+		a.replicate(c)
+		a.advance(3, 1, 3)
+		d := &actor{Replica: a.group.Replica(4), id: 4}
+		d.restart(2, 0, nil)
+		d.restore(a.log[:2])
+		d.appendEntries(b.log[1])
+	},
+	"MatchEntries/was-sent":       func(_, b, _ *actor) { b.match(2) },
+	"MatchEntries/previous-index": func(_, _, c *actor) { c.match(1) },
+	"MatchEntries/previous-term":  func(a, b, c *actor) { a.diverge(b, c); a.match(2) },
+	"FollowCommit/was-sent":       func(a, b, _ *actor) { a.propose("x"); a.replicate(b); b.learn(2, 2) },
+	"FollowCommit/in-log":         func(_, _, c *actor) { c.learn(1, 1) },
+	"FollowCommit/within-commit":  func(a, b, _ *actor) { a.propose("x"); a.replicate(b); b.learn(2, 1) },
+	"FollowCommit/within-match":   func(a, b, c *actor) { a.diverge(b, c); b.replicate(c); b.advance(2, 2, 3); a.learn(2, 2) },
+	"Acknowledge/entries-match":   func(a, b, c *actor) { a.diverge(b, c); a.sync(); a.acknowledge(2) },
+	"InstallSnapshot/is-follower": func(a, _, c *actor) { c.campaign(); c.restore(a.log) },
+	"InstallSnapshot/was-sent":    func(a, _, c *actor) { a.propose("x"); c.restore(a.log) },
+	"InstallSnapshot/term-known":  func(a, _, c *actor) { c.restart(0, 0, nil); c.restore(a.log) },
+	"Acknowledge/term-durable":    func(_, b, _ *actor) { b.follow(2); b.acknowledge(1) },
+	"Acknowledge/entries-durable": func(a, b, _ *actor) { a.propose("x"); b.appendEntries(a.log[1]); b.submit(); b.acknowledge(2) },
 
 	"AdvanceCommitIndex/is-leader":    func(_, b, _ *actor) { b.advance(1, 1, 2) },
 	"AdvanceCommitIndex/advances":     func(a, _, _ *actor) { a.advance(1, 1, 2) },
@@ -52,7 +80,7 @@ var breaches = map[string]func(a, b, c *actor){
 		a.sync()
 		a.advance(2, 1, 2)
 	},
-	"LearnCommitIndex/is-committed": func(a, b, _ *actor) { a.propose("x"); a.replicate(b); b.commit = 2; b.submit() },
+	"ReportCommit/within-commit": func(a, b, _ *actor) { a.propose("x"); a.replicate(b); a.ReportCommit(2) },
 
 	"Persist/from-memory":          func(_, b, _ *actor) { b.syncAs(func(p *raft.Persist) { p.State.Vote = 3 }) },
 	"Persist/keeps-term":           func(_, b, _ *actor) { b.syncAs(func(p *raft.Persist) { p.State.Term = 0 }) },
@@ -63,6 +91,7 @@ var breaches = map[string]func(a, b, c *actor){
 	"Restart/keeps-entries":        func(_, b, _ *actor) { b.restart(1, 1, nil) },
 	"Restart/entries-from-leaders": func(_, _, c *actor) { c.restart(1, 0, []raft.Entry{{Index: 1, Term: 1}}) },
 	"Restart/term-known":           func(a, _, c *actor) { c.restart(0, 0, a.log) },
+	"Restart/commit-was-saved":     func(a, b, _ *actor) { a.propose("x"); a.replicate(b); b.restartAt(1, 1, b.log, 2) },
 
 	"ConfirmLeader/no-newer-term": func(a, b, _ *actor) { a.read(1); b.follow(2); b.ConfirmLeader(1) },
 	"GrantReadIndex/is-leader":    func(a, _, _ *actor) { a.read(1); a.follow(1); a.grantRead(1, 1, 1, 2) },
@@ -105,6 +134,7 @@ var breaches = map[string]func(a, b, c *actor){
 	"State/vote":          func(_, b, _ *actor) { b.vote = 0; b.submit() },
 	"State/role":          func(_, b, _ *actor) { b.role = raft.Leader; b.submit() },
 	"State/log":           func(_, b, _ *actor) { b.log = nil; b.submit() },
+	"State/commit":        func(_, b, _ *actor) { b.commit = 1; b.submit() },
 	"State/configuration": func(_, b, _ *actor) { b.members = configOf(ids(1, 2, 3), ids(1, 2)).Members; b.submit() },
 	"State/cut":           func(a, _, _ *actor) { a.BeginCut().Show(2) },
 	"State/founders":      func(_, _, c *actor) { c.voters = ids(2, 3); c.restart(0, 0, nil) },
@@ -114,6 +144,7 @@ var breaches = map[string]func(a, b, c *actor){
 // takes the step if they hold. What they forbid shows as another rejection.
 var satisfiedByConstruction = map[string]bool{
 	"InstallSnapshot/truncates-only-conflicts": true, // State/log
+	"MatchCommitted/within-commit":             true, // MatchEntries
 	"AcceptReadIndex/began-earlier":            true, // ServeRead/has-read-index
 }
 

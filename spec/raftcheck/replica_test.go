@@ -57,6 +57,7 @@ func TestARestartMayFindAnyPartOfAnIncompleteWrite(t *testing.T) {
 		s.b.appendEntries(s.a.log[1:]...)
 		s.b.submit()
 		s.b.restart(1, 1, s.a.log[:kept])
+		s.b.match(uint64(kept))
 		s.b.acknowledge(uint64(kept))
 		require.Nil(t, s.Rejection())
 	}
@@ -115,27 +116,30 @@ func TestReadsOfClientsEndInAnyOrder(t *testing.T) {
 	require.EqualValues(t, 2, taken(s.Group)["ServeRead"])
 }
 
-// Goal: a client learns of the success of a write only when it is committed.
-func TestAWriteIsAnsweredAfterItsCommit(t *testing.T) {
+// Goal: a new leader may send the commit index that it has from an earlier term.
+func TestAFollowerCommitsWhatANewLeaderHadCommitted(t *testing.T) {
+	s := newLedCast()
+	s.b.learn(1, 1)
+	s.b.win(s.c)
+	s.b.replicate(s.c)
+	s.c.learn(1, 1)
+	s.c.ReportCommit(1)
+	require.Nil(t, s.Rejection())
+}
+
+// Goal: a snapshot of entries that the log has leaves the later entries in place.
+func TestASnapshotOfKnownEntriesOnlyCommitsThem(t *testing.T) {
 	s := newLedCast()
 	s.a.propose("x")
 	s.a.replicate(s.b)
-	s.a.AnswerWrite(1)
+	s.b.restart(1, 1, s.b.log)
+	s.b.tell(raft.Event{Kind: raft.EventRestore, Index: 1, LogTerm: 1})
+	s.b.commit = 1
+	s.b.submit()
+	s.b.acknowledge(1)
 	require.Nil(t, s.Rejection())
-	s.a.AnswerWrite(2)
-	requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
-}
-
-// Goal: the state machine applies only committed entries, with the contents that were committed.
-func TestOnlyCommittedEntriesAreApplied(t *testing.T) {
-	for _, wrong := range []raft.Entry{{Index: 1, Term: 1, Data: []byte("damaged")}, {Index: 2, Term: 1, Data: []byte("x")}} {
-		s := newLedCast()
-		s.a.propose("x")
-		s.b.Apply(&s.a.log[0])
-		require.Nil(t, s.Rejection())
-		s.b.Apply(&wrong)
-		requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
-	}
+	s.b.acknowledge(2)
+	requireRejected(t, "Acknowledge/entries-match", s.Group)
 }
 
 // Goal: a lease needs no quorum, and only has to be valid when the read begins.

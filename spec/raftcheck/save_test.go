@@ -17,11 +17,11 @@ var program = Compile()
 func TestSaveKnowsEveryField(t *testing.T) {
 	for typ, known := range map[reflect.Type][]string{
 		reflect.TypeFor[Group](): {
-			"machine", "logs", "replicas", "ids", "commitTerm",
+			"machine", "logs", "replicas", "ids",
 			// These do not decide what is accepted.
-			"OnRejection", "program", "sets", "taken", "rejection", "scratch", "values",
+			"OnRejection", "Extension", "program", "sets", "taken", "rejection", "scratch", "values",
 		},
-		reflect.TypeFor[Replica]():      {"group", "id", "value", "started", "wasVoter", "learned", "disk", "reads"},
+		reflect.TypeFor[Replica]():      {"group", "id", "value", "started", "wasVoter", "disk", "reads"},
 		reflect.TypeFor[disk]():         {"log", "pending"},
 		reflect.TypeFor[pendingWrite](): {"seq", "stays"},
 		reflect.TypeFor[reads]():        {"core", "clients", "granted", "cuts", "lists"},

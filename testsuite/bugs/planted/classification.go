@@ -26,11 +26,9 @@ type Classification struct {
 type Class string
 
 const (
-	// Covered is a safety bug of Raft or of transactions in behavior that the specification
-	// describes.
+	// Covered is a safety bug in behavior that the specification describes.
 	Covered Class = "covered"
-	// Outside is a safety bug of Raft or of transactions in behavior that the specification leaves
-	// out, such as read leases.
+	// Outside is a safety bug in behavior that the specification leaves out, such as read leases.
 	Outside Class = "outside"
 	// NotSafety is a bug that can only harm liveness, availability or resources.
 	NotSafety Class = "not-safety"
@@ -38,7 +36,7 @@ const (
 	OtherLayer Class = "other-layer"
 )
 
-// IsSafetyBug reports whether the bug is a safety bug of Raft or of transactions.
+// IsSafetyBug reports whether the bug is a safety bug of Raft, sessions or transactions.
 func (c *Classification) IsSafetyBug() bool { return c.Class == Covered || c.Class == Outside }
 
 func (c *Classification) validate() error {

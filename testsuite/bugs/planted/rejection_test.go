@@ -19,7 +19,8 @@ func TestBugsOfRaftAndTransactionsAreClassified(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range all {
 		assert.Equal(t, m.needsClassification(), m.Specification.Class != "",
-			"%s: exactly the bugs in %v, in transactions and in lists have the field `specification`; see docs/internals/planted-bugs.md", m.ID, classifiedPackages)
+			"%s: exactly the bugs in %v and in the families %v have the field `specification`; see docs/internals/planted-bugs.md",
+			m.ID, classifiedPackages, classifiedFamilies)
 	}
 }
 

@@ -27,7 +27,7 @@ type Options struct {
 	NoSearch bool
 	// Record keeps a new plan for each mutant that needs one and was hunted.
 	Record bool
-	// Specification runs only the safety bugs of Raft and of transactions, and only against the
+	// Specification runs only the safety bugs of Raft, sessions and transactions, and only against the
 	// specification. Otherwise that is done in addition, for the bugs that it is said to reject.
 	Specification bool
 	// Ranges is the number of independent ranges of seeds for each mutant.
@@ -75,7 +75,7 @@ func Run(ctx context.Context, o *Options) ([]*Score, error) {
 		}
 	}
 	if len(scores) == 0 && o.Specification {
-		return nil, errors.New("none of these mutants is a safety bug of Raft or of transactions: omit --specification")
+		return nil, errors.New("none of these mutants is a safety bug of Raft, sessions or transactions: omit --specification")
 	}
 	if len(scores) == 0 {
 		return nil, errors.New("none of these mutants is a quick one: omit --quick")

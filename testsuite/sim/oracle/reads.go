@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/sim/cluster"
 )
 
-// ReadIndex requires that a read sees everything that was committed when its client sent it.
-// Linearizability requires that only for acknowledged writes, and detects a violation only if
-// another client wrote the same key at just that time.
+// ReadIndex requires that a read of a keyspace, or a new watch, sees everything that was committed
+// when it began. Linearizability requires that only for acknowledged writes, and detects a violation
+// only if another client wrote the same key at just that time.
 const ReadIndex = "read-index"
 
 // Requested implements cluster.Watcher: it follows writes, linearizable reads, lists and

@@ -33,7 +33,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 			"A bug that takes many seeds to find has a saved plan that exposes it. --replay runs that plan instead of searching,\n" +
 			"and --record replaces it. Together they replace only the plans that no longer work. Such a plan is stale, and its\n" +
 			"bug is searched for. With --no-search it is only reported, and the command does not fail because of it.\n\n" +
-			"--specification runs the safety bugs of Raft and of transactions with the specification as the only oracle, and\n" +
+			"--specification runs the safety bugs of Raft, sessions and transactions with the specification as the only oracle, and\n" +
 			"prints the rule that rejects each. Without the flag, only the rejections that the catalogue claims are checked.",
 		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record\n" +
 			"  holdfast sim mutants --specification",
