@@ -24,7 +24,8 @@ type requestID struct {
 type Client struct {
 	specification *specification
 	id            env.NodeID
-	operations    map[core.OpID]*partitioncheck.Operation
+	// operations has nil for an operation that began before its partition had a replica.
+	operations map[core.OpID]*partitioncheck.Operation
 }
 
 // Client returns the observer for a client that starts. The requests of other clients are checked
@@ -41,16 +42,19 @@ func (c *Client) Sending(s core.Send) {
 	if c == nil {
 		return
 	}
-	p := c.specification.partitionOf(s.Request)
-	if p == nil || isRenewal(s.Request) {
+	if !partitioncheck.Covers(s.Request) || isRenewal(s.Request) {
 		return
 	}
-	o := c.operations[s.Op]
-	if o == nil {
-		o = p.Call(s.Request)
+	o, began := c.operations[s.Op]
+	if !began {
+		if p := c.specification.partitionOf(s.Request); p != nil {
+			o = p.Call(s.Request)
+		}
 		c.operations[s.Op] = o
 	}
-	c.specification.sent[requestID{c.id, s.Request.Id}] = o.Send(s.Request)
+	if o != nil {
+		c.specification.sent[requestID{c.id, s.Request.Id}] = o.Send(s.Request)
+	}
 }
 
 // isRenewal reports whether a request renews a lease without a session. That is idempotent, so the
