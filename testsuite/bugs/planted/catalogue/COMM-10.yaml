@@ -4,8 +4,8 @@ origin: external
 source: MIT 6.824 student guide ; databendlabs/openraft 43dd8b6f
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, leases, counters]
 specification:
-  class: outside
-  reason: The specification does not include the responses to writes.
+  class: covered
+  rule: Respond/own-result
 edits:
   - package: kv/replica
     func: Replica.complete

@@ -4,8 +4,8 @@ origin: external
 source: Jepsen Redis-Raft 1b3fbf6
 oracles: [linearizability, read-index]
 specification:
-  class: outside
-  reason: The specification does not include the responses to writes.
+  class: covered
+  rule: Reject/no-entry-in-doubt
 edits:
   - package: kv/replica
     func: Replica.abandonAppended

@@ -4,6 +4,9 @@ origin: external
 source: "etcd-io/etcd#13514; hashicorp/raft#142; shaj13/raft#27"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
+  rule: Apply/saved-result
 edits:
   - package: kv/machine
     func: store.commit

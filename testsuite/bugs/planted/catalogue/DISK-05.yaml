@@ -5,7 +5,7 @@ source: "FAST'17; nats#7549; tikv/raft-engine e55641f (tail block corruption und
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 specification:
   class: covered
-  rule: LearnCommitIndex/is-committed
+  rule: Apply/within-commit
 edits:
   - package: kv/wal
     func: frameAt

@@ -6,8 +6,7 @@ seeds: 10000
 oracles: [core-invariant/RAFT-20, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
-  rule: LearnCommitIndex/is-committed
-  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/read_index_does_not_commit}
+  rule: State/commit
 edits:
   - package: raft
     func: Raft.onReadIndexResp

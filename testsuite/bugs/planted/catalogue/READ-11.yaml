@@ -4,6 +4,9 @@ origin: external
 source: "RedisLabs/redisraft#18, #30"
 quick: true
 oracles: [rules/state-behind-log, rules/state-goes-back]
+specification:
+  class: outside
+  reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/machine
     func: Machine.swapImages

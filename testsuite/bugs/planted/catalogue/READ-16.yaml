@@ -4,6 +4,9 @@ origin: external
 source: "facebook/rocksdb#4122"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
+  rule: Apply/plain-map-result
 edits:
   - package: kv/machine
     func: store.updateRows

@@ -6,7 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
-  rule: LearnCommitIndex/is-committed
+  rule: MatchEntries/previous-index
 edits:
   - package: raft
     func: Raft.onAppend

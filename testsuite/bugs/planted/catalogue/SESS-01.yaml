@@ -4,6 +4,9 @@ origin: external
 source: "MIT 6.824 student guide (must be part of the state machine); rabbitmq/ra#145"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
+  rule: Apply/deterministic
 edits:
   - package: kv/machine
     func: Export.scan

@@ -4,6 +4,9 @@ origin: external
 source: logcabin 445f383
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 seeds: 20000
+specification:
+  class: covered
+  rule: Apply/plain-map-result
 edits:
   - package: kv/machine
     func: Machine.Install

@@ -4,6 +4,9 @@ origin: own
 source: etcd-class; Raft dissertation §6.3
 quick: true
 oracles: [linearizability, read-index]
+specification:
+  class: covered
+  rule: Apply/first-execution
 edits:
   - package: kv/machine
     func: sessionTable.runOnce

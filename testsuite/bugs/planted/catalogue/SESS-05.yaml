@@ -3,6 +3,9 @@ title: an expired session is re-created by its next command, so that a late retr
 origin: external
 source: "apache/ratis PR#915, apache/iotdb PR#11045"
 oracles: [linearizability, read-index, crash/machine, state-hash, serializability]
+specification:
+  class: covered
+  rule: Apply/first-execution
 edits:
   - package: kv/machine
     func: sessionTable.touch

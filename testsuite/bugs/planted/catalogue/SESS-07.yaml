@@ -4,6 +4,9 @@ origin: own
 source: MIT 6.824 student guide
 quick: true
 oracles: [linearizability, read-index]
+specification:
+  class: covered
+  rule: Apply/first-execution
 edits:
   - package: kv/machine
     func: sessionTable.runOnce

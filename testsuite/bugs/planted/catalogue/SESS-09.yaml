@@ -5,6 +5,9 @@ source: Holdfast, an application that kept its client while its cluster was wipe
 directed:
   package: ./kv/machine
   run: TestSessionsOfAnotherClusterAreUnknown
+specification:
+  class: outside
+  reason: The specification describes one cluster.
 edits:
   - package: kv/machine
     func: sessionTable.newID

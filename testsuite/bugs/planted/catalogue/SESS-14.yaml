@@ -4,6 +4,9 @@ origin: own
 source: no system in particular
 quick: true
 oracles: [linearizability, read-index]
+specification:
+  class: covered
+  rule: Fail/all-rejected
 edits:
   - package: kv/client/core
     func: Core.giveUp

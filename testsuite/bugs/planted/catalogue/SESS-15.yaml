@@ -6,6 +6,9 @@ origin: external
 source: "apache/iggy#3753 (review: replicas evict different clients)"
 oracles: [state-hash]
 quick: true
+specification:
+  class: covered
+  rule: Apply/plain-map-result
 edits:
   - package: kv/machine
     func: sessionTable.load

@@ -4,6 +4,9 @@ origin: external
 source: "PsiACE/riteraft#22 (#8, analysis by a TiKV engineer); lni/dragonboat 7d5dc73"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+specification:
+  class: covered
+  rule: Apply/deterministic
 edits:
   - package: kv/machine
     func: Export.Position

@@ -6,7 +6,6 @@ oracles: [rules/log-end]
 specification:
   class: covered
   rule: State/log
-  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/snapshot_replaces_a_longer_log}
 edits:
   - package: raft
     func: raftLog.startAfter

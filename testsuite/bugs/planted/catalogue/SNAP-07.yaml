@@ -3,6 +3,9 @@ title: a snapshot reads the engine while it changes, not a frozen view
 origin: external
 source: "vesoft-inc/nebula#3710"
 oracles: [rules/snapshot-invalid]
+specification:
+  class: covered
+  rule: Apply/plain-map-result
 edits:
   - package: kv/machine
     func: Machine.Export

@@ -4,6 +4,9 @@ origin: own
 source: ALICE (OSDI'14) class
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+specification:
+  class: outside
+  reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/machine
     func: Machine.swapImages

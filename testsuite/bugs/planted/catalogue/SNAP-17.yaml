@@ -3,6 +3,9 @@ title: the log moves to the snapshot although installing it failed
 origin: external
 source: "NodeDB-Lab/nodedb#162 (in epic #165)"
 oracles: [rules/snapshot-not-durable]
+specification:
+  class: outside
+  reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/machine
     func: Machine.Install

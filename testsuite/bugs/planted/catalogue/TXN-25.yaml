@@ -7,7 +7,6 @@ oracles: [model/executed/locked]
 specification:
   class: covered
   rule: ReadKey/not-write-locked
-  test: {package: ./spec/commitcheck, run: TestAConditionalLeaseOperationWaitsForACommittedWrite}
 edits:
   - package: kv/machine
     func: keyLocks.blocksConditions

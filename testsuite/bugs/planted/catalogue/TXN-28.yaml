@@ -7,8 +7,8 @@ source: "redis/redis#9068"
 sharded: true
 oracles: [model]
 specification:
-  class: outside
-  reason: The specification of two-phase commit does not include the expiry of keys.
+  class: covered
+  rule: WriteKey/not-locked
 edits:
   - package: kv/machine
     func: expiryTable.sweepRange
