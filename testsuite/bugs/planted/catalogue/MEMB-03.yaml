@@ -20,9 +20,7 @@ edits:
       r.configure()
   - package: raft
     func: Raft.advanceCommit
-    old: 'r.commit = max(r.commit, min(leaderCommit, r.following.matched))'
+    old: 'r.observeLearn(leaderCommit)'
     new: |
-      if to := min(leaderCommit, r.following.matched); to > r.commit {
-      	r.commit = to
-      	r.configure()
-      }
+      r.observeLearn(leaderCommit)
+      r.configure()
