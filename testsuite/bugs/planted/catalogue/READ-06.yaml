@@ -2,8 +2,7 @@ id: READ-06
 title: a read is granted after a single response to its round
 origin: external
 source: "RedisLabs/raft 59770f6 / #34"
-oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
-seeds: 10000
+oracles: [specification/GrantReadIndex/is-quorum]
 specification:
   class: covered
   rule: GrantReadIndex/is-quorum

@@ -3,8 +3,7 @@ title: the response to an earlier leadership check confirms later reads
 origin: own
 source: "package node, NODE-24"
 sharded: true
-seeds: 50000
-oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
+oracles: [specification/GrantReadIndex/confirmations-sent]
 specification:
   class: covered
   rule: GrantReadIndex/confirmations-sent

@@ -2,8 +2,7 @@ id: READ-27
 title: a new leader grants a follower's request before it has committed an entry of its own term
 origin: own
 source: "package raft, RAFT-10"
-oracles: [core-invariant, read-index, linearizability]
-seeds: 10000
+oracles: [specification/GrantReadIndex/current-term]
 specification:
   class: covered
   rule: GrantReadIndex/current-term

@@ -6,7 +6,7 @@ quick: true
 oracles: [liveness, log-matching, crash, core-invariant, leader-completeness, recovery, node-failure]
 specification:
   class: covered
-  rule: AdvanceCommitIndex/acknowledgements-sent
+  rule: MatchEntries/previous-term
 edits:
   - package: raft
     func: raftLog.knownPrefix
