@@ -26,8 +26,8 @@ func (a *arguments) evaluate(m *Machine) (at key) {
 	return at
 }
 
-// compiler builds a Program. It expands each use of a define, and gives each local of the expansion
-// a slot of its own, so that the code needs no stack frames.
+// compiler builds a Program. It expands each use of a define, and gives each computed local of the
+// expansion a slot of its own, so that the code needs no stack frames.
 type compiler struct {
 	program   *Program
 	variables map[*lang.Function]*Variable
@@ -70,19 +70,27 @@ func (c *compiler) evaluate(t *lang.Term, b Background) (Value, error) {
 func (c *compiler) allocate(locals ...*lang.Local) int {
 	first := c.nextSlot
 	for _, l := range locals {
-		c.locals[l] = c.nextSlot
-		c.nextSlot++
+		c.locals[l] = c.newSlot()
 	}
-	c.program.slots = max(c.program.slots, c.nextSlot)
 	return first
+}
+
+func (c *compiler) newSlot() int {
+	c.nextSlot++
+	c.program.slots = max(c.program.slots, c.nextSlot)
+	return c.nextSlot - 1
 }
 
 func (c *compiler) variable(f *lang.Function) {
 	v := &Variable{name: f.Name, id: len(c.program.variables), params: len(f.Params)}
-	if f.Body.Op == lang.OpLiteral {
+	switch {
+	case f.Body.Op == lang.OpLiteral:
 		value := f.Body.Value
 		v.initial = func(*Machine, key) Value { return value }
-	} else {
+	case f.Body.Op == lang.OpApply && len(f.Body.Args) == 0: // A constant needs no arguments.
+		body := c.term(f.Body)
+		v.initial = func(m *Machine, _ key) Value { return body(m) }
+	default:
 		first := c.allocate(f.Params...)
 		body := c.term(f.Body)
 		v.initial = func(m *Machine, at key) Value {
@@ -155,6 +163,12 @@ func (c *compiler) application(f *lang.Function, args []*lang.Term) code {
 		return func(m *Machine) Value { return m.get(v, a.evaluate(m)) }
 	}
 	id := intern(&c.program.functions, f)
+	switch first, second := a[0], a[1]; len(args) {
+	case 1:
+		return func(m *Machine) Value { return m.functions[id](first(m), 0, 0) }
+	case 2:
+		return func(m *Machine) Value { return m.functions[id](first(m), second(m), 0) }
+	}
 	return func(m *Machine) Value {
 		at := a.evaluate(m)
 		return m.functions[id](at.a, at.b, at.c)
@@ -178,17 +192,32 @@ func (c *compiler) once(t *lang.Term) code {
 }
 
 // let binds locals to values in a body. The values are compiled first, because they may expand the
-// same define as the body, with other slots.
+// same define as the body, with other slots. A value that is itself a local needs no copy.
 func (c *compiler) let(locals []*lang.Local, values []*lang.Term, body *lang.Term) code {
-	codes := c.terms(values)
-	first := c.allocate(locals...)
+	type binding struct {
+		slot  int
+		value code
+	}
+	var computed []binding
+	slots := make([]int, len(values))
+	for i, value := range values {
+		if value.Op == lang.OpLocal {
+			slots[i] = c.locals[value.Local]
+			continue
+		}
+		slots[i] = c.newSlot()
+		computed = append(computed, binding{slots[i], c.term(value)})
+	}
+	for i, l := range locals {
+		c.locals[l] = slots[i]
+	}
 	run := c.term(body)
-	if len(codes) == 0 {
+	if len(computed) == 0 {
 		return run
 	}
 	return func(m *Machine) Value {
-		for i, value := range codes {
-			m.slots[first+i] = value(m)
+		for _, b := range computed {
+			m.slots[b.slot] = b.value(m)
 		}
 		return run(m)
 	}
