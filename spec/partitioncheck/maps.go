@@ -15,22 +15,24 @@ const (
 // keys are in its first subtree, and even keys in its second. Small keys have short paths.
 type maps struct {
 	nodes []mapNode
-	// updates makes the same updates of the same map give the same value, so that the states of two
-	// replicas are compared as numbers.
-	updates map[update]mapValue
+	// updates makes the same update of the same map give the same value, so that the states of two
+	// replicas are compared as numbers. It begins with a placeholder.
+	updates []update
 }
 
 type mapNode struct {
 	value    interp.Value
 	children [2]int32
+	// update is the latest update of the map whose root this is, or 0. Few maps have more than one.
+	update int32
 }
 
 type update struct {
-	of         mapValue
-	key, value interp.Value
+	key, value       interp.Value
+	result, previous int32
 }
 
-func newMaps() maps { return maps{nodes: []mapNode{{}}, updates: map[update]mapValue{}} }
+func newMaps() maps { return maps{nodes: []mapNode{{}}, updates: []update{{}}} }
 
 func (t *maps) get(m mapValue, key interp.Value) interp.Value {
 	for k := uint64(key); k != 0 && m != emptyMap; k = (k - 1) / 2 {
@@ -40,17 +42,19 @@ func (t *maps) get(m mapValue, key interp.Value) interp.Value {
 }
 
 func (t *maps) put(m mapValue, key, value interp.Value) mapValue {
-	u := update{m, key, value}
-	updated, ok := t.updates[u]
-	if !ok {
-		updated = t.copyPath(m, uint64(key), value)
-		t.updates[u] = updated
+	for i := t.nodes[m].update; i != 0; i = t.updates[i].previous {
+		if u := &t.updates[i]; u.key == key && u.value == value {
+			return mapValue(u.result)
+		}
 	}
-	return updated
+	result := t.copyPath(m, uint64(key), value)
+	t.updates = append(t.updates, update{key, value, int32(result), t.nodes[m].update})
+	t.nodes[m].update = int32(len(t.updates) - 1)
+	return result
 }
 
 func (t *maps) copyPath(m mapValue, key uint64, value interp.Value) mapValue {
-	n := t.nodes[m]
+	n := mapNode{value: t.nodes[m].value, children: t.nodes[m].children}
 	if key == 0 {
 		n.value = value
 	} else {

@@ -32,12 +32,26 @@ type Partition struct {
 	holders map[ticket]*Operation
 	// sessions has the index of the entry that opened each session, by ID.
 	sessions map[uint64]interp.Value
-	// outcomes has the outcome of each entry, by log, and effects the keys after each write, by
-	// the number of entries before it (PCHK-2).
-	outcomes map[interp.Value]interp.Value
-	effects  map[interp.Value]mapValue
-	// sources has the request of each entry that has one, by log.
-	sources map[interp.Value]*Request
+	// entries is indexed by the logs that end with them.
+	entries []entry
+	// effects has the keys after each write, by the number of entries before it (PCHK-2).
+	effects map[interp.Value]mapValue
+}
+
+// entry is what the partition knows about an entry of a log.
+type entry struct {
+	// request is nil unless the entry has a client's command.
+	request *Request
+	// outcome is set once a replica has applied the entry (PCHK-2).
+	applied bool
+	outcome interp.Value
+}
+
+func (p *Partition) entry(log interp.Value) *entry {
+	for interp.Value(len(p.entries)) <= log {
+		p.entries = append(p.entries, entry{})
+	}
+	return &p.entries[log]
 }
 
 // ticket is a sequence number in a session. The zero value is the absence of a session.
@@ -53,8 +67,7 @@ func New(program *Program, report func(*raftcheck.Rejection)) *Partition {
 	p := &Partition{
 		Raft: raftcheck.NewGroup(program.raft), program: program, report: report,
 		replicas: map[raft.ReplicaID]*Replica{}, maps: newMaps(), holders: map[ticket]*Operation{},
-		sessions: map[uint64]interp.Value{}, outcomes: map[interp.Value]interp.Value{},
-		effects: map[interp.Value]mapValue{}, sources: map[interp.Value]*Request{},
+		sessions: map[uint64]interp.Value{}, effects: map[interp.Value]mapValue{},
 	}
 	p.operations, p.requests = []*Operation{{}}, []*Request{{operation: &Operation{}}}
 	p.tickets.of(ticket{})
@@ -89,7 +102,7 @@ func (p *Partition) background() map[string]interp.Function {
 		"ackedOf":     func(q, _, _ v) v { return p.requests[q].acked },
 		"sessionOf":   func(x, _, _ v) v { return p.tickets.items[x].opened },
 		"sequenceOf":  func(x, _, _ v) v { return bounded(p.tickets.items[x].sequence) },
-		"outcomeOf":   func(e, _, _ v) v { return p.outcomes[e] },
+		"outcomeOf":   func(e, _, _ v) v { return p.entry(e).outcome },
 	}
 }
 

@@ -65,7 +65,7 @@ func (r *Replica) propose(e raft.Event) {
 		if q != nil {
 			log := r.With(entry)
 			p.take(stepPropose, subject{replica: r.id, request: q}, r.Value(), q.value, log)
-			p.sources[log] = q
+			p.entry(log).request = q
 			r.proposals[entry.Index] = append(r.proposals[entry.Index], proposal{q, entry.Term})
 		}
 		e.Entries = entries[i : i+1]
@@ -88,9 +88,9 @@ func (r *Replica) Apply(e *machine.AppliedEntry) {
 		return
 	}
 	c, log := p.program, r.With(e.Entry)
-	q := p.sources[log]
+	q := p.entry(log).request
 	outcome, keys := c.outcomeOf(e, q != nil), r.keysAfter(e)
-	if _, ok := p.outcomes[log]; !ok {
+	if !p.entry(log).applied {
 		p.noteFirst(e, log, outcome, keys)
 	}
 	result := c.noResult
@@ -136,14 +136,14 @@ func (r *Replica) keysAfter(e *machine.AppliedEntry) mapValue {
 
 // noteFirst records what the first application of an entry decides (PCHK-2).
 func (p *Partition) noteFirst(e *machine.AppliedEntry, log, outcome interp.Value, keys mapValue) {
-	index := e.Entry.Index
-	p.outcomes[log] = outcome
+	index, first := e.Entry.Index, p.entry(log)
+	first.applied, first.outcome = true, outcome
 	switch outcome {
 	case p.program.sessionOpened:
 		p.sessions[e.Result.Session] = interp.Value(index)
 	case p.program.executed:
 		p.effects[interp.Value(index-1)] = keys
-		if q := p.sources[log]; q != nil && q.operation.executedAt == 0 {
+		if q := first.request; q != nil && q.operation.executedAt == 0 {
 			q.operation.executedAt, q.operation.digest = index, resultOfEntry(&e.Result).digest()
 		}
 	}
