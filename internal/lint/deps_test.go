@@ -24,7 +24,8 @@ type role struct {
 var roles = []role{
 	{"raft/rafttest", "pure spec/... github.com/cockroachdb/datadriven", "kv/... harness", true, "the golden scripts are in datadriven's format, and are checked against the specification"},
 	{"spec/prove spec/solver", "*", "", false, "the prover runs solvers as processes"},
-	{"spec/...", "pure spec/... embed", "shells harness spec/solver", true, "the simulation executes the specification, and a run must be repeatable: take what you need as an argument"},
+	{"spec/partitioncheck", "pure spec/... messages", "shells harness spec/solver", true, "requests and responses are kvpb, and a simulated run must be repeatable"},
+	{"spec/...", "pure spec/... embed path", "shells harness spec/solver", true, "the simulation executes the specification, and a run must be repeatable: take what you need as an argument"},
 	{"raft/... hashing/...", "pure", "kv/... tests", true, "consensus and hashing are deterministic, and can be used without the store: take what you need as an argument"},
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
 	{"kv/node/...", "pure kv/wal messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},

@@ -156,7 +156,8 @@ func TestTheFirstRejectionIsReportedOnce(t *testing.T) {
 }
 
 // Goal: what correct clients and nodes do is accepted. Method: a write that is rejected, gets a new
-// number, meets a lock, is executed, joined and repeated; then a snapshot, and the other operations.
+// number, meets a lock, is executed, joined and repeated. The other operations and a snapshot
+// follow.
 func TestRetriesAndSnapshotsAreAccepted(t *testing.T) {
 	r := newRig()
 	o := r.Call(put(1, "a"))

@@ -186,8 +186,8 @@ func (x *actor) learn(index, sent uint64) {
 	x.tell(raft.Event{Kind: raft.EventLearn, Index: sent, State: raft.ObservedState{Commit: index}})
 }
 
-// diverge gives the leader of term 1 an entry that the leader of term 2 replaces, and lets it follow
-// that leader.
+// diverge gives the leader of term 1 an entry that the leader of term 2 replaces, and lets it
+// follow that leader.
 func (x *actor) diverge(successor, voter *actor) {
 	x.propose("lost")
 	successor.win(voter)

@@ -59,8 +59,8 @@ func (c *Classification) validate() error {
 // coordinator of transactions.
 var classifiedPackages = []string{"raft", "kv/node", "kv/replica", "kv/watch", "kv/wal", "kv/txn"}
 
-// classifiedFamilies begin the IDs of the bugs that are classified in any package: those of applying
-// entries, reads, sessions, snapshots, transactions and lists.
+// classifiedFamilies begin the IDs of the bugs that are classified in any package: those of
+// applying entries, reads, sessions, snapshots, transactions and lists.
 var classifiedFamilies = []string{"COMM", "READ", "SESS", "SNAP", "TXN", "LIST"}
 
 // needsClassification reports whether the mutant may be a safety bug in what the specifications are

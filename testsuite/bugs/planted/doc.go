@@ -5,8 +5,9 @@
 // the test that must find it. Package overlay compiles all mutants into one simulation (hunter/),
 // each behind a switch; the source tree is not changed. With one switch on, the hunter runs seeds
 // until an oracle fires. A mutant that takes many seeds also has a shrunk plan in plans/, which
-// exposes it at once. Safety bugs of Raft, sessions and transactions also measure the specification:
-// they are run with it as the only oracle. docs/internals/planted-bugs.md describes the files.
+// exposes it at once. Safety bugs of Raft, sessions and transactions also measure the
+// specification: they are run with it as the only oracle. docs/internals/planted-bugs.md describes
+// the files.
 //
 // Contract:
 //

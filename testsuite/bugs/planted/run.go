@@ -27,8 +27,8 @@ type Options struct {
 	NoSearch bool
 	// Record keeps a new plan for each mutant that needs one and was hunted.
 	Record bool
-	// Specification runs only the safety bugs of Raft, sessions and transactions, and only against the
-	// specification. Otherwise that is done in addition, for the bugs that it is said to reject.
+	// Specification runs only the safety bugs of Raft, sessions and transactions, and only against
+	// the specification. Otherwise that is done in addition, for the bugs that it is said to reject.
 	Specification bool
 	// Ranges is the number of independent ranges of seeds for each mutant.
 	Ranges int

@@ -10,8 +10,8 @@ import (
 )
 
 // ReadIndex requires that a read of a keyspace, or a new watch, sees everything that was committed
-// when it began. Linearizability requires that only for acknowledged writes, and detects a violation
-// only if another client wrote the same key at just that time.
+// when it began. Linearizability requires that only for acknowledged writes, and detects a
+// violation only if another client wrote the same key at just that time.
 const ReadIndex = "read-index"
 
 // Requested implements cluster.Watcher: it follows writes, linearizable reads, lists and
