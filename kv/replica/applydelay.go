@@ -28,7 +28,10 @@ func (d *applyDelay) holds(now env.Instant, applied uint64, readsPending bool) b
 		return false
 	}
 	if applied < d.released {
-		return false // the released entries exceeded MaxApplyBytes, and need another job
+		// The released entries need another job, because they exceeded MaxApplyBytes or the state
+		// went back. No tick can start it sooner, so an earlier deadline must not stay due.
+		d.until = env.Never
+		return false
 	}
 	if d.until == env.Never {
 		d.until = now.Add(min(d.delay, d.electionTimeout))
