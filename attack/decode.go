@@ -54,7 +54,8 @@ func (l settingLines) of(path []string) int {
 // terms of Go.
 //
 // It accepts three abbreviations: a single value for a list, a single value for a struct's first
-// field, and a list of numbers for a string, which then has them separated by commas.
+// field, and a list of numbers for a string, which then has them separated by commas. The ports may
+// also be a mapping of names to numbers.
 func decode(text []byte, to *Test) (settingLines, error) {
 	d := &decoder{lines: settingLines{}}
 	var root, second yaml.Node
@@ -140,6 +141,13 @@ func (d *decoder) value(n *yaml.Node, to reflect.Value, path []string) error {
 }
 
 func (d *decoder) list(n *yaml.Node, to reflect.Value, path []string) error {
+	if n.Kind == yaml.MappingNode && slices.Equal(path, []string{"ports"}) {
+		return d.pairs(n, path, func(name, number *yaml.Node) error {
+			d.below(path, strconv.Itoa(to.Len()), name.Line)
+			to.Set(reflect.Append(to, reflect.ValueOf(name.Value+numberSeparator+resolveAlias(number).Value)))
+			return nil
+		})
+	}
 	if n.Kind != yaml.SequenceNode {
 		to.Set(reflect.MakeSlice(to.Type(), 1, 1))
 		return d.value(n, to.Index(0), path)

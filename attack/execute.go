@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/report"
@@ -55,7 +56,7 @@ func Execute(ctx context.Context, t Test) (*Result, error) {
 // chooseNetwork falls back to proxies, which give the same faults, if the test suits them.
 func (t *Test) chooseNetwork() (cluster.Network, error) {
 	network := cmp.Or(t.Network, cluster.Namespaces)
-	err := cluster.Check(network)
+	err := cluster.Check(network, t.Nodes)
 	switch {
 	case err == nil:
 		return network, nil
@@ -64,7 +65,7 @@ func (t *Test) chooseNetwork() (cluster.Network, error) {
 	case !t.suitsProxies():
 		return "", fmt.Errorf("%w: %w\nThe test could use proxies instead of namespaces, but %s", ErrUnavailable, err, proxyAdvice(t.Ports[0]))
 	}
-	if err := cluster.Check(cluster.Proxy); err != nil {
+	if err := cluster.Check(cluster.Proxy, t.Nodes); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	if t.Log != nil {
@@ -129,7 +130,7 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		return nil, err
 	}
 	cfg.System, cfg.Digest = servers, servers.digester()
-	return engine.Run(ctx, cfg)
+	return engine.Run(process.WithNetwork(ctx, servers), cfg)
 }
 
 // settings describes the test for the report.

@@ -3,6 +3,8 @@ package attack
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -85,11 +87,23 @@ func (s *system) leaderKnownTo(ctx context.Context, id uint64) uint64 {
 	return 0
 }
 
-// nodeNamedBy returns the node whose ID is the whole output, or else the first node whose port
-// number is in the output, or else 0.
+// hostPattern matches an IPv4 address, or a word.
+var hostPattern = regexp.MustCompile(`[0-9]+(\.[0-9]+){3}|[A-Za-z0-9]+`)
+
+// nodeNamedBy returns the node whose ID is the whole output, or else the first node whose address is
+// in the output, or else 0. A host is known by its name or its IP address, and any other node by the
+// number of a port.
 func nodeNamedBy(output string, scope *template.Scope) uint64 {
 	if id, err := strconv.Atoi(strings.TrimSpace(output)); err == nil && id >= 1 && id <= len(scope.Nodes) {
 		return uint64(id)
+	}
+	if scope.Nodes[0].Host != "" {
+		for _, word := range hostPattern.FindAllString(output, -1) {
+			if i := slices.IndexFunc(scope.Nodes, func(n template.Node) bool { return word == n.Host || word == n.IP }); i >= 0 {
+				return uint64(i + 1)
+			}
+		}
+		return 0
 	}
 	for number := range strings.FieldsFuncSeq(output, func(r rune) bool { return r < '0' || r > '9' }) {
 		for i, node := range scope.Nodes {

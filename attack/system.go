@@ -48,8 +48,8 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 		return nil, err
 	}
 	c, err := cluster.New(cluster.Config{
-		Dir: nodes, Nodes: t.Nodes, Ports: t.Ports, PortRange: ports, Network: network, WorkDir: t.Here, Course: events,
-		Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock), ExpectedExits: t.Exits,
+		Dir: nodes, Nodes: t.Nodes, Ports: t.portNames(), Numbers: t.portNumbers(), PortRange: ports, Network: network,
+		WorkDir: t.Here, Course: events, Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock), ExpectedExits: t.Exits,
 		Program: func(id uint64, layout []cluster.Layout) (cluster.Program, error) {
 			return t.program(t.scope(layout, t.Nodes == 1), int(id))
 		},
@@ -57,9 +57,9 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	if err != nil {
 		return nil, err
 	}
-	s := &system{Cluster: c, test: t, network: c.Net(), scope: t.scope(c.Layout(), false)}
+	s := &system{Cluster: c, test: t, network: c, scope: t.scope(c.Layout(), false)}
 	if t.Bandwidth != "" {
-		s.network = nemesis.Limit(c.Net(), t.Nodes, t.Bandwidth)
+		s.network = nemesis.Limit(c, t.Nodes, t.Bandwidth)
 	}
 	if s.clientLog, err = process.CreateLog(filepath.Join(dir, "clients.log")); err != nil {
 		return nil, errors.Join(err, c.Close(false))
@@ -91,7 +91,7 @@ func (t *Test) diskOptions() *disk.Options {
 func (t *Test) scope(layout []cluster.Layout, direct bool) *template.Scope {
 	scope := &template.Scope{Here: t.Here}
 	for _, l := range layout {
-		node := template.Node{Dir: l.Dir, Ports: map[string]template.Port{}}
+		node := template.Node{Dir: l.Dir, Host: l.Host, IP: l.IP, Ports: map[string]template.Port{}}
 		for name, address := range l.Ports {
 			if direct {
 				address.Public = address.Listen
@@ -188,7 +188,7 @@ func (s *system) Target() nemesis.Target {
 func (s *system) Env(client int) driver.Env {
 	id := 1 + (client-1)%s.test.Nodes
 	env := driver.Env{
-		Ports: s.test.Ports, Dial: s.Dial, Dir: s.test.Here, Log: s.clientLog,
+		Ports: s.test.portNames(), Dial: s.Dial, Dir: s.test.Here, Log: s.clientLog,
 		Command: func(text string) (string, error) { return s.scope.Command(text, id) },
 	}
 	for i, node := range s.scope.Nodes {

@@ -37,7 +37,8 @@ type Test struct {
 
 	// Nodes is the number of nodes. The default is 1.
 	Nodes int `yaml:"nodes"`
-	// Ports names the TCP ports of each node. The default is one port named client.
+	// Ports names the ports of each node. The default is one port named client. The run chooses
+	// their numbers, unless they are given as in "client=6379", which makes the nodes hosts.
 	Ports []string `yaml:"ports"`
 	// Init prepares a node's data directory, before its first start and after a wipe.
 	Init []string `yaml:"init"`
@@ -58,8 +59,9 @@ type Test struct {
 	Exits []string `yaml:"exits"`
 	// Tolerates is the number of nodes that may be down. The default is the largest minority.
 	Tolerates *int `yaml:"tolerates"`
-	// Network says how the nodes are connected. The default is namespaces, or proxies if the
-	// machine has no namespaces and the test is written for proxies too.
+	// Network says how the nodes are connected. The default is "hosts" if a port has a number.
+	// Otherwise it is "namespace", or "proxy" if the machine has no namespaces and the test is
+	// written for proxies too.
 	Network cluster.Network `yaml:"network"`
 	// Bandwidth limits each direction between two nodes for the whole run, as in "10Mbit". In a
 	// cluster of one node, it limits the traffic of the clients.
@@ -125,6 +127,9 @@ func (t Test) withDefaults() Test {
 	t.Nodes = cmp.Or(t.Nodes, 1)
 	if len(t.Ports) == 0 {
 		t.Ports = []string{"client"}
+	}
+	if len(t.portNumbers()) > 0 {
+		t.Network = cmp.Or(t.Network, cluster.Hosts)
 	}
 	if t.Tolerates == nil {
 		t.Tolerates = new(max(0, t.Nodes-1) / 2)

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -65,7 +63,7 @@ func (e *InvalidError) Unwrap() error { return e.Err }
 func (t Test) Validate() error {
 	t = t.withDefaults()
 	for _, check := range []func() error{
-		t.validateSizes, t.validateCluster, t.validatePortRange, t.validateFilesystem,
+		t.validateSizes, t.validateCluster, t.validatePorts, t.validatePortRange, t.validateFilesystem,
 		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.validateFaults, t.validateBandwidth, t.validateLoad,
 	} {
 		if err := check(); err != nil {
@@ -90,28 +88,9 @@ func (t *Test) validateSizes() error {
 	)
 }
 
-var portName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,31}$`)
-
 func (t *Test) validateCluster() error {
 	if len(t.Start) == 0 {
-		return driver.Settingf("start", "is required: give the command that starts one node, such as `myserver --listen {%s} --data {dir}`", t.Ports[0])
-	}
-	if len(t.Ports) > maxPorts {
-		return driver.Settingf("ports", "a node can have %d ports, got %d", maxPorts, len(t.Ports))
-	}
-	for i, name := range t.Ports {
-		var err error
-		switch {
-		case !portName.MatchString(name):
-			err = fmt.Errorf("%.40q is not a name: the run chooses the numbers, so write names such as [client, peer], and use {client.port} in commands", name)
-		case slices.Contains(template.Reserved(), name):
-			err = fmt.Errorf("{%s} has another meaning: choose a different name", name)
-		case slices.Contains(t.Ports[:i], name):
-			err = fmt.Errorf("the port %s is listed twice", name)
-		}
-		if err != nil {
-			return driver.Within(err, "ports", strconv.Itoa(i))
-		}
+		return driver.Settingf("start", "is required: give the command that starts one node, such as `myserver --listen {%s} --data {dir}`", t.portNames()[0])
 	}
 	if slices.ContainsFunc(t.Exits, func(text string) bool { return strings.TrimSpace(text) == "" }) {
 		return driver.Settingf("exits", `an empty entry would match every exit: name a status such as "exit status 1", or a message`)
@@ -121,25 +100,13 @@ func (t *Test) validateCluster() error {
 			return driver.Within(errors.New("must be a relative path inside the node's data directory"), "files", name)
 		}
 	}
-	switch networks := []string{string(cluster.Namespaces), string(cluster.Proxy)}; {
+	switch networks := cluster.Networks(); {
 	case t.Network != "" && !slices.Contains(networks, string(t.Network)):
 		return driver.Within(suggest.Unknown("network", string(t.Network), networks), "network")
 	case t.Network == cluster.Proxy && !t.suitsProxies():
-		return driver.Within(errors.New(proxyAdvice(t.Ports[0])), "network")
+		return driver.Within(errors.New(proxyAdvice(t.portNames()[0])), "network")
 	}
 	return nil
-}
-
-func (t *Test) validatePortRange() error {
-	ports, err := cluster.ParsePortRange(t.PortRange)
-	needed := t.Nodes * len(t.Ports)
-	if t.Network == cluster.Proxy {
-		needed *= 2
-	}
-	if err == nil && ports.Len() < needed {
-		err = fmt.Errorf("the nodes need %d ports, but %v has only %d", needed, ports, ports.Len())
-	}
-	return driver.Within(err, "port-range")
 }
 
 func (t *Test) validateFilesystem() error {
@@ -161,16 +128,6 @@ func (t *Test) mentions(text string) bool {
 		func(template string) bool { return strings.Contains(template, text) })
 }
 
-// validatePortsAreUsed finds the server that would listen on its default port.
-func (t *Test) validatePortsAreUsed() error {
-	for _, name := range t.Ports {
-		if !t.mentions("{"+name+"}") && !t.mentions("{"+name+".") {
-			return driver.Settingf("start", "the run chooses the ports, so tell the server to listen on {%[1]s} or {%[1]s.port}", name)
-		}
-	}
-	return nil
-}
-
 func proxyAdvice(port string) string {
 	return fmt.Sprintf("behind a proxy, a node must listen on {%[1]s.listen} and advertise {%[1]s.public}, and likewise for its other ports", port)
 }
@@ -180,7 +137,11 @@ func (t *Test) validateTemplates() error {
 	scope := &template.Scope{Here: "."}
 	for range t.Nodes {
 		node := template.Node{Dir: ".", Ports: map[string]template.Port{}}
-		for _, name := range t.Ports {
+		if t.Network == cluster.Hosts {
+			node.Host = "n1"
+			node.IP = "127.0.0.1"
+		}
+		for _, name := range t.portNames() {
 			node.Ports[name] = template.Port{Listen: "127.0.0.1:1", Public: "127.0.0.1:1"}
 		}
 		scope.Nodes = append(scope.Nodes, node)
@@ -246,7 +207,7 @@ func (t *Test) validateClient() error {
 		}
 	}
 	if v, ok := t.Client.(driver.Validator); ok {
-		return driver.Within(v.Validate(t.Ports, w.Kinds()), "client")
+		return driver.Within(v.Validate(t.portNames(), w.Kinds()), "client")
 	}
 	return nil
 }
@@ -305,7 +266,7 @@ func (t *Test) validateLoad() error {
 		err = fmt.Errorf("%.0f writes could be in flight, and the limit is %d: lower the rate or the timeout", inFlight, recovery.MaxClients)
 	}
 	if v, ok := t.Client.(driver.Validator); ok && err == nil {
-		if unfit := v.Validate(t.Ports, []driver.Kind{driver.Write}); unfit != nil {
+		if unfit := v.Validate(t.portNames(), []driver.Kind{driver.Write}); unfit != nil {
 			err = fmt.Errorf("the load needs a client that can write registers: %w", unfit)
 		}
 	}

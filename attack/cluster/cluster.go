@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/clock"
 	"github.com/holdfastdb/holdfast/attack/disk"
+	"github.com/holdfastdb/holdfast/attack/netswitch"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 )
@@ -29,7 +31,12 @@ var errClosed = errors.New("the cluster is closed")
 type Cluster struct {
 	cfg     Config
 	nodes   []*node
-	net     *relay.Net
+	// relay carries the connections of clients in this process or on the host, and with Proxy also
+	// those of the nodes. Otherwise packets connects the namespaces.
+	relay   *relay.Net
+	packets *netswitch.Switch
+	// guests counts the programs that have had the address of a client.
+	guests atomic.Uint64
 	janitor *process.Janitor
 	senders senders
 	// closing ends when Close is called, which interrupts the commands that still run.
@@ -54,6 +61,8 @@ type node struct {
 	// disk and clock are nil unless the configuration asks for them.
 	disk  *disk.Disk
 	clock *clock.Clock
+	// numbers are the node's public ports on 127.0.0.1. There are none if the network is Hosts.
+	numbers []uint16
 	// tempDir is the node's TMPDIR. It is empty if the network is Proxy.
 	tempDir string
 
@@ -86,7 +95,8 @@ func New(cfg Config) (*Cluster, error) {
 	}
 	c := &Cluster{cfg: cfg}
 	c.closing, c.interrupt = context.WithCancel(context.Background())
-	c.net = relay.New(c.sender)
+	c.relay = relay.New(c.sender)
+	c.packets = netswitch.New(netswitch.Config{Nodes: cfg.Nodes, LoopbackOwner: c.loopbackOwner, Accepted: c.noteAccepted})
 	if err := c.build(); err != nil {
 		_ = c.Close(false) // Its failure would only hide the cause.
 		return nil, err
@@ -94,8 +104,7 @@ func New(cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-// The limits keep the listeners, of which each node has one for each port of the cluster, within
-// the usual limit of open files.
+// The limits keep the listeners on the host within the usual limit of open files.
 const (
 	maxNodes = 64
 	maxPorts = 16
@@ -112,7 +121,7 @@ func (cfg *Config) check() error {
 	case len(slices.Compact(slices.Sorted(slices.Values(cfg.Ports)))) < len(cfg.Ports):
 		return fmt.Errorf("the names of the ports must differ: %q", cfg.Ports)
 	}
-	if err := Check(cfg.Network); err != nil || cfg.Disk == nil && !cfg.Clocks {
+	if err := Check(cfg.Network, cfg.Nodes); err != nil || cfg.Disk == nil && !cfg.Clocks {
 		return err
 	}
 	return CheckPower()
@@ -130,7 +139,7 @@ func (c *Cluster) build() (err error) {
 			return err
 		}
 		c.nodes, dirs = append(c.nodes, n), append(dirs, n.Dir, disk.Scratch(n.Dir), copiesOf(n.Dir))
-		if c.cfg.Network == Namespaces {
+		if c.cfg.Network != Proxy {
 			if n.tempDir, err = makeTempDir(); err != nil {
 				return err
 			}
@@ -140,10 +149,8 @@ func (c *Cluster) build() (err error) {
 	if c.janitor, err = process.NewJanitor(dirs...); err != nil {
 		return err
 	}
-	for _, n := range c.nodes {
-		if err := c.openPorts(n); err != nil {
-			return err
-		}
+	if err := c.assignAddresses(); err != nil {
+		return err
 	}
 	for _, n := range c.nodes {
 		if err := c.equip(n); err != nil {
@@ -191,14 +198,12 @@ func (c *Cluster) equip(n *node) (err error) {
 	return err
 }
 
-// Net returns the network between the nodes. See CheckLinks.
-func (c *Cluster) Net() *relay.Net { return c.net }
-
 // Layout returns the directories and addresses of all nodes, in the order of their IDs.
 func (c *Cluster) Layout() []Layout {
 	layouts := make([]Layout, len(c.nodes))
 	for i, n := range c.nodes {
-		layouts[i] = Layout{ID: n.ID, Dir: n.Dir, Ports: maps.Clone(n.Ports)}
+		layouts[i] = n.Layout
+		layouts[i].Ports = maps.Clone(n.Ports)
 	}
 	return layouts
 }
@@ -273,7 +278,8 @@ func (c *Cluster) Close(keepData bool) error {
 			all.Go(func() { errs[i] = c.closeNode(n) })
 		}
 		all.Wait()
-		c.net.Close()
+		c.relay.Close()
+		c.packets.Close()
 		if !keepData {
 			for _, n := range c.nodes {
 				errs = append(errs, removeTree(n.Dir), removeTree(copiesOf(n.Dir)))

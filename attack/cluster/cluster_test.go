@@ -5,10 +5,12 @@ package cluster
 import (
 	"bufio"
 	"context"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,56 +23,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/checker/events"
 )
-
-func TestPartitionAffectsOnlyItsLink(t *testing.T) {
-	eachNetwork(t, func(t *testing.T, network Network) {
-		skipWithout(t, CheckLinks(network))
-		r := launch(t, config(t.TempDir(), network, 3))
-		link := relay.Link{From: 1, To: 2}
-		r.Net().Set(map[relay.Link]relay.Rule{link: {Cut: true}})
-		require.Equal(t, "failed", r.do(1, "call "+r.address(2)))
-		require.Equal(t, "ok", r.do(1, "call "+r.address(3)))
-		require.Equal(t, "ok", r.do(2, "call "+r.address(1)))
-		require.Equal(t, "ok", r.do(3, "call "+r.address(2)))
-		require.Equal(t, "ok", must(ask(net.Dial("tcp", r.address(2)))("ping")))
-
-		// The rule outlasts a restart of the sender.
-		r.Net().Set(map[relay.Link]relay.Rule{link: {Hold: relay.HoldBoth}})
-		require.NoError(t, r.Kill(t.Context(), 1))
-		r.start(1)
-		reply := make(chan string, 1)
-		go func() { reply <- must(r.try(1, "call "+r.address(2))) }()
-		if network == Proxy {
-			await(t, func() bool { return r.Net().Effects(link).Held > 0 })
-		} else {
-			time.Sleep(200 * time.Millisecond) // The kernel drops the attempts, so nothing counts them.
-		}
-		require.Empty(t, reply)
-		require.Zero(t, r.Net().Effects(link).Passed)
-		r.Net().Set(nil)
-		require.Equal(t, "ok", <-reply)
-	})
-}
-
-// CLUSTER-1, CLUSTER-2, SANDBOX-5
-func TestListenerOnTheHostIsOutOfReach(t *testing.T) {
-	r := launch(t, config(t.TempDir(), Namespaces, 1))
-	host := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer host.Close()
-	go func() {
-		for {
-			conn, err := host.Accept()
-			if err != nil {
-				return
-			}
-			t.Error("the listener was reached")
-			conn.Close()
-		}
-	}()
-	require.Equal(t, "failed", r.do(1, "call "+host.Addr().String()))
-	_, err := r.Dial(t.Context(), host.Addr().String())
-	require.ErrorContains(t, err, "not the public address of a node")
-}
 
 func TestIsolatedNodeIsAnOrdinaryUserWithFreshPIDs(t *testing.T) {
 	r := launch(t, config(t.TempDir(), Namespaces, 1))
@@ -100,16 +52,19 @@ func TestDialFailsUnlessTheServerIsReached(t *testing.T) {
 		_, err := r.Dial(t.Context(), r.Layout()[0].Ports["unused"].Public)
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
 
-		r.Net().Set(map[relay.Link]relay.Rule{{From: relay.Outside, To: 1}: {Hold: relay.HoldBoth}})
+		r.Set(map[relay.Link]relay.Rule{{From: relay.Outside, To: 1}: {Hold: relay.HoldBoth}})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		_, err = r.Dial(ctx, r.address(1))
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		r.Net().Set(nil)
+		r.Set(nil)
 
 		require.NoError(t, r.Kill(t.Context(), 1))
 		_, err = r.Dial(t.Context(), r.address(1))
 		require.ErrorIs(t, err, ErrDown)
+		if network == Hosts {
+			return // It has no listeners on the host.
+		}
 		for _, address := range []string{r.address(1), r.Layout()[0].Ports["main"].Listen} {
 			_, err = net.Listen("tcp", address)
 			require.ErrorIs(t, err, syscall.EADDRINUSE)
@@ -228,12 +183,16 @@ func TestNothingSurvivesTheCaller(t *testing.T) {
 		require.NoError(t, caller.Process.Kill())
 		require.Error(t, caller.Wait())
 
-		await(t, func() bool { return len(must(os.ReadDir(dir))) == 1 })
+		await(t, func() bool {
+			return !slices.ContainsFunc(must(os.ReadDir(dir)), fs.DirEntry.IsDir)
+		})
 		require.FileExists(t, dir+"/node1.log")
 		for _, pid := range fields[1:] {
 			await(t, func() bool { return syscall.Kill(must(strconv.Atoi(pid)), 0) == syscall.ESRCH })
 		}
-		require.NoError(t, must(net.Listen("tcp", fields[0])).Close())
+		if network != Hosts {
+			require.NoError(t, must(net.Listen("tcp", fields[0])).Close())
+		}
 	})
 }
 
@@ -261,7 +220,7 @@ func TestCommandsReportTheirOutput(t *testing.T) {
 }
 
 func TestNewRejectsMistakesAndLeavesNoData(t *testing.T) {
-	skipWithout(t, Check(Proxy))
+	skipWithout(t, Check(Proxy, 1))
 	for want, change := range map[string]func(*Config){
 		"namespace":   func(c *Config) { c.Network = "namespaces" },
 		"1 to 64":     func(c *Config) { c.Nodes = 0 },

@@ -16,7 +16,7 @@ const maxOutput = 1 << 20
 // includes the last lines of both outputs.
 func (c *Cluster) Run(ctx context.Context, command string) (stdout string, err error) {
 	out, diagnostics := process.LastBytes{Max: maxOutput}, process.LastBytes{Max: maxOutput}
-	err = c.run(ctx, process.Command{Shell: command, Dir: c.cfg.WorkDir, Stdout: &out, Stderr: &diagnostics})
+	err = c.run(ctx, process.Command{Shell: command, Dir: c.cfg.WorkDir, Stdout: &out, Stderr: &diagnostics, Network: c})
 	if err != nil {
 		err = commandError(command, err, process.LastLines(strings.TrimSpace(out.String())+"\n"+diagnostics.String()))
 	}

@@ -9,8 +9,11 @@ import (
 type Network string
 
 const (
-	// Namespaces gives each node a network namespace that has only loopback. A node finds the
-	// others at the addresses where they listen.
+	// Hosts gives each node a network namespace with an address and a host name of its own, at which
+	// the others reach all its ports.
+	Hosts Network = "hosts"
+	// Namespaces gives each node a network namespace in which the named ports of 127.0.0.1 lead to
+	// the nodes that they belong to.
 	Namespaces Network = "namespace"
 	// Proxy puts a proxy in front of each port, so a node listens at one address and must advertise
 	// another.
@@ -22,8 +25,9 @@ type Config struct {
 	// Dir is an empty directory for the logs and the data of the nodes.
 	Dir   string
 	Nodes int
-	// Ports are the names of each node's TCP ports.
+	// Ports are the names of each node's ports. With Hosts, Numbers may have the numbers of some.
 	Ports   []string
+	Numbers map[string]uint16
 	Network Network
 	// PortRange has the numbers from which the ports are chosen. The default is DefaultPorts.
 	PortRange PortRange
@@ -48,11 +52,13 @@ type Layout struct {
 	ID uint64
 	// Dir is the absolute path of the node's data directory, which is also its working directory.
 	Dir string
+	// Host is the node's name and IP its address. Both are empty unless the network is Hosts.
+	Host, IP string
 	// Ports has the addresses of each named port.
 	Ports map[string]Address
 }
 
-// Address is a port of a node, as host:port on loopback. With Namespaces, both fields are equal.
+// Address is a port of a node, as host:port. The fields differ only with Proxy.
 type Address struct {
 	// Listen is where the node must listen, and Public is where clients and other nodes find it.
 	Listen, Public string

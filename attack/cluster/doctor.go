@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/clock"
+	"github.com/holdfastdb/holdfast/attack/netswitch"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
@@ -34,19 +35,27 @@ func (c Capability) explain() error {
 
 // Doctor tries each feature that depends on the machine.
 func Doctor() []Capability {
-	return []Capability{processes(), namespaces(), proxyLinks(), powerLoss(), clocks()}
+	return []Capability{processes(), hosts(), namespaces(), proxyLinks(), powerLoss(), clocks()}
 }
 
-// Check returns nil if clusters with this kind of network can run on this machine. Otherwise the
+// Networks returns the names of all kinds of networks.
+func Networks() []string { return []string{string(Hosts), string(Namespaces), string(Proxy)} }
+
+// Check returns nil if a cluster with this kind of network can run on this machine. Otherwise the
 // error says what to do. The empty Network stands for Namespaces.
-func Check(network Network) error {
+func Check(network Network, nodes int) error {
 	switch network {
+	case Hosts:
+		return hosts().explain()
 	case Namespaces, "":
+		if nodes == 1 && sandbox.CheckIsolation() == nil {
+			return nil // A single node needs no interface.
+		}
 		return namespaces().explain()
 	case Proxy:
 		return processes().explain()
 	}
-	return suggest.Unknown("network", string(network), []string{string(Namespaces), string(Proxy)})
+	return suggest.Unknown("network", string(network), Networks())
 }
 
 // CheckLinks returns nil if the relay can tell which node has opened a connection. Otherwise rules
@@ -55,7 +64,7 @@ func CheckLinks(network Network) error {
 	if network == Proxy {
 		return proxyLinks().explain()
 	}
-	return Check(network)
+	return Check(network, 2)
 }
 
 // CheckPower returns nil if nodes can lose power on this machine.
@@ -77,9 +86,34 @@ func processes() Capability {
 	return capability("processes (kill, pause, wipe, corrupt)", trySpawn(), "Use Linux or macOS, with a shell at /bin/sh.")
 }
 
+var (
+	tryHosts = sync.OnceValue(func() error {
+		return sandbox.CheckInterface(&sandbox.Interface{Address: prefixOf(netswitch.NodeAddress(1)), Hostname: hostname(1), HostsFile: "/etc/hosts"})
+	})
+	trySharedLoopback = sync.OnceValue(func() error {
+		shared := &sandbox.SharedLoopback{Others: []uint16{uint16(DefaultPorts.First)}, Ephemeral: ephemeralPorts(1, 2)}
+		return sandbox.CheckInterface(&sandbox.Interface{Address: prefixOf(netswitch.NodeAddress(1)), Shared: shared})
+	})
+)
+
+func hosts() Capability {
+	const needs = "Use a kernel that has veth and packet sockets (`sudo modprobe -a veth af_packet`), or "
+	return namespaceCapability("network: hosts (partition, delay)", tryHosts, needs)
+}
+
 func namespaces() Capability {
+	const needs = "Use a kernel that has veth, packet sockets and policy routing, and in Docker add " +
+		"`--security-opt systempaths=unconfined`. You can also try `network: hosts`, or "
+	return namespaceCapability("network: namespace (partition, delay)", trySharedLoopback, needs)
+}
+
+// namespaceCapability describes a network of namespaces. needs is the fix if only tryInterface fails.
+func namespaceCapability(name string, tryInterface func() error, needs string) Capability {
 	const fallback = "set `network: proxy`, where a node listens at {PORT.listen} and advertises {PORT.public}."
-	return capability("network: namespace (partition, delay)", sandbox.CheckIsolation(), namespaceFix(sysctl)+fallback)
+	if err := sandbox.CheckIsolation(); err != nil {
+		return capability(name, err, namespaceFix(sysctl)+fallback)
+	}
+	return capability(name, tryInterface(), needs+fallback)
 }
 
 // namespaceFix returns the beginning of a sentence that ends with the alternative to namespaces.

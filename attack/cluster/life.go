@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -17,10 +16,8 @@ import (
 // life is one run of a node, from its start to the end of its processes.
 type life struct {
 	group *process.Group
-	// network is the node's namespace, and peers are the relay's listeners there. Both are nil if
-	// the network is Proxy.
+	// network is the node's namespace. It is nil if the network is Proxy.
 	network *sandbox.Network
-	peers   []net.Listener
 	began   time.Time
 	// reached is set once a connection to the node has succeeded, and visited once a client's has.
 	reached, visited atomic.Bool
@@ -46,8 +43,8 @@ func (c *Cluster) lifeOf(n *node) *life {
 // command returns how the programs of a node are run.
 func (c *Cluster) command(n *node, commands ...string) process.Command {
 	cmd := process.Command{Shells: commands, Dir: n.Dir, Stdout: n.log, Stderr: n.log, Janitor: c.janitor}
-	if c.cfg.Network == Namespaces {
-		cmd.Isolation = &sandbox.Isolation{}
+	if c.cfg.Network != Proxy {
+		cmd.Isolation = c.isolationOf(n)
 		cmd.Env = append(os.Environ(), "TMPDIR="+n.tempDir)
 	}
 	return cmd
@@ -80,7 +77,10 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	if cmd.Isolation != nil {
 		// The IDs in the PID files of recent starts then belong to no process.
 		cmd.Isolation.FirstPID = 64 * (1 + n.starts%8)
-		cmd.Isolation.Prepare = func(network *sandbox.Network) error { return c.connectPeers(n, l, network) }
+		cmd.Isolation.Prepare = func(network *sandbox.Network) error {
+			l.network = network
+			return c.attach(n, network)
+		}
 	}
 	if err := c.handOverPorts(n); err != nil {
 		return err
@@ -92,7 +92,6 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	defer n.starting.Unlock()
 	var err error
 	if l.group, err = process.Spawn(cmd); err != nil {
-		closeAll(l.peers)
 		return err
 	}
 	c.mu.Lock()
@@ -101,7 +100,7 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	if l.restarted = n.starts > 1; l.restarted {
 		c.restarts++
 	}
-	c.net.SetDown(n.ID, false)
+	c.relay.SetDown(n.ID, false)
 	c.cfg.Course.Add(events.Event{Kind: events.Up, Node: int(n.ID)})
 	go c.watch(n, l, n.starts)
 	return nil
@@ -119,7 +118,6 @@ func (c *Cluster) Replace(id uint64, commands []string) error {
 func (c *Cluster) watch(n *node, l *life, start int) {
 	defer close(l.over)
 	<-l.group.Done()
-	closeAll(l.peers)
 	output := n.log.Tail()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,7 +136,7 @@ func (c *Cluster) watch(n *node, l *life, start int) {
 		c.exits = append(c.exits, exit)
 	}
 	c.cfg.Course.Add(events.Event{Kind: events.Down, Node: int(n.ID), Name: how})
-	c.net.SetDown(n.ID, true)
+	c.relay.SetDown(n.ID, true)
 	n.life = nil
 }
 

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -33,6 +35,24 @@ func (r PortRange) String() string { return fmt.Sprintf("%d-%d", r.First, r.Last
 
 // Len returns the number of ports.
 func (r PortRange) Len() int { return r.Last - r.First + 1 }
+
+// assign returns the numbers of the ports of a host. Those that are not given come from the range.
+func (r PortRange) assign(names []string, given map[string]uint16) (map[string]uint16, error) {
+	numbers := map[string]uint16{}
+	maps.Copy(numbers, given)
+	next := r.First
+	for _, name := range names {
+		for ; numbers[name] == 0; next++ {
+			if next > r.Last {
+				return nil, fmt.Errorf("all ports in %v are in use: choose a larger port-range", r)
+			}
+			if !slices.Contains(slices.Collect(maps.Values(given)), uint16(next)) {
+				numbers[name] = uint16(next)
+			}
+		}
+	}
+	return numbers, nil
+}
 
 // reserve listens at a free port on loopback.
 func (r PortRange) reserve() (net.Listener, error) {

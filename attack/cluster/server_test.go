@@ -10,7 +10,9 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -27,6 +29,9 @@ func TestMain(m *testing.M) {
 		serve(os.Args[2])
 	case len(os.Args) == 4 && os.Args[1] == "caller":
 		runUntilKilled(os.Args[2], Network(os.Args[3]))
+	case len(os.Args) == 4 && os.Args[1] == "do":
+		fmt.Print(answer(os.Args[2], os.Args[3]))
+		return
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -40,14 +45,52 @@ func must[T any](v T, err error) T {
 
 // serve is the server of the tests. It answers one line on each connection.
 func serve(address string) {
-	l := must(net.Listen("tcp", address))
+	l := listen(address)
 	fmt.Println("listening")
+	accept(l)
+}
+
+// listen opens a TCP port, and answers the datagrams to the UDP port with the same number.
+func listen(address string) net.Listener {
+	datagrams := must(net.ListenPacket("udp", address))
+	go func() {
+		buffer := make([]byte, 1<<16)
+		for {
+			n, from, err := datagrams.ReadFrom(buffer)
+			must(0, err)
+			heard.Add(1)
+			_, _ = datagrams.WriteTo(buffer[:n], from)
+		}
+	}()
+	return must(net.Listen("tcp", address))
+}
+
+var (
+	// heard counts the datagrams and the bytes of streams that the server has received.
+	heard atomic.Int64
+	// stream is the connection that the verb open has made.
+	stream net.Conn
+)
+
+func accept(l net.Listener) {
 	for {
 		conn := must(l.Accept())
 		go func() {
 			defer conn.Close()
-			if line, err := bufio.NewReader(conn).ReadString('\n'); err == nil {
-				verb, arg, _ := strings.Cut(strings.TrimSpace(line), " ")
+			in := bufio.NewReader(conn)
+			line, err := in.ReadString('\n')
+			if err != nil {
+				return
+			}
+			switch verb, arg, _ := strings.Cut(strings.TrimSpace(line), " "); verb {
+			case "stream":
+				fmt.Fprint(conn, "!")
+				for _, err := in.ReadByte(); err == nil; _, err = in.ReadByte() {
+					heard.Add(1)
+				}
+			case "source":
+				fmt.Fprint(conn, conn.RemoteAddr().(*net.TCPAddr).IP)
+			default:
 				fmt.Fprint(conn, answer(verb, arg))
 			}
 		}()
@@ -62,6 +105,31 @@ func answer(verb, arg string) any {
 			return "failed"
 		}
 		return reply
+	case "whoami":
+		return must(ask(net.Dial("tcp", arg))("source"))
+	case "listen":
+		go accept(listen(arg))
+	case "echo":
+		conn := must(net.Dial("udp", arg))
+		defer conn.Close()
+		large := make([]byte, 20_000)
+		must(conn.Write(large))
+		return must(conn.Read(large))
+	case "datagram":
+		conn := must(net.Dial("udp", arg))
+		defer conn.Close()
+		must(conn.Write([]byte("hello")))
+	case "open":
+		stream = must(net.Dial("tcp", arg))
+		must(fmt.Fprintln(stream, "stream"))
+		must(stream.Read(make([]byte, 1)))
+	case "send":
+		must(stream.Write(make([]byte, must(strconv.Atoi(arg)))))
+	case "read":
+		_, err := stream.Read(make([]byte, 1))
+		return err
+	case "heard":
+		return heard.Load()
 	case "write", "sync":
 		f := must(os.OpenFile("data", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600))
 		defer f.Close()
@@ -72,7 +140,7 @@ func answer(verb, arg string) any {
 	case "daemon":
 		// The daemon loses its parent, and on Linux also leaves the session.
 		cmd := exec.Command("sh", "-c", "while echo >> ticks; do sleep 0.01; done &")
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: Check(Namespaces) == nil}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: Check(Namespaces, 1) == nil}
 		must(0, cmd.Run())
 	case "sh":
 		out, _ := exec.Command("sh", "-c", arg).CombinedOutput()
@@ -149,9 +217,17 @@ func skipWithout(t *testing.T, feature error) {
 }
 
 func eachNetwork(t *testing.T, test func(*testing.T, Network)) {
-	for _, network := range []Network{Namespaces, Proxy} {
+	inNetworks(t, test, Hosts, Namespaces, Proxy)
+}
+
+func eachSwitchedNetwork(t *testing.T, test func(*testing.T, Network)) {
+	inNetworks(t, test, Hosts, Namespaces)
+}
+
+func inNetworks(t *testing.T, test func(*testing.T, Network), networks ...Network) {
+	for _, network := range networks {
 		t.Run(string(network), func(t *testing.T) {
-			skipWithout(t, Check(network))
+			skipWithout(t, Check(network, 2))
 			test(t, network)
 		})
 	}
@@ -159,7 +235,7 @@ func eachNetwork(t *testing.T, test func(*testing.T, Network)) {
 
 func create(t *testing.T, cfg Config) rig {
 	t.Helper()
-	skipWithout(t, Check(cfg.Network))
+	skipWithout(t, Check(cfg.Network, cfg.Nodes))
 	c, err := New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close(false)) })

@@ -1,6 +1,8 @@
 package driver
 
 import (
+	"fmt"
+	"net"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/internal/suggest"
@@ -38,14 +40,21 @@ func (e Env) Address(port string) string {
 }
 
 // NodeAt returns the ID of the node that has an address, and the name of that port. The ID is 0 if
-// no node has the address.
+// no node has the address. If the nodes are hosts, the address may have a host name such as n1, and
+// a port without a name.
 func (e Env) NodeAt(address string) (id int, port string) {
+	host, number, _ := net.SplitHostPort(address)
 	for _, n := range e.Nodes {
 		for name, a := range n.Addresses {
-			if a == address {
+			ip, ownNumber, _ := net.SplitHostPort(a)
+			ownHost := !net.ParseIP(ip).IsLoopback() && (host == ip || host == fmt.Sprint("n", n.ID))
+			if a == address || ownHost && number == ownNumber {
 				return n.ID, name
+			}
+			if ownHost {
+				id = n.ID
 			}
 		}
 	}
-	return 0, ""
+	return id, ""
 }

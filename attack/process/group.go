@@ -38,6 +38,8 @@ type Command struct {
 	Clock *clock.Clock
 	// Isolation, if it is not nil, gives the processes their own namespaces.
 	Isolation *sandbox.Isolation
+	// Network, if it is not nil, takes the place of Isolation.
+	Network Network
 	// Janitor, if it is not nil, waits for the processes before it removes anything (GROUP-5).
 	Janitor *Janitor
 }
@@ -82,13 +84,19 @@ func spawn(c Command, start func(sandbox.Config) (tree, error)) (*Group, error) 
 			_ = w.Close()
 		}()
 	}
+	leave := func() {}
+	if c.Network != nil {
+		cfg.Isolation, leave = c.Network.Join()
+	}
 	t, err := start(cfg)
 	if err != nil {
+		leave()
 		return nil, err
 	}
 	g := &Group{tree: t, done: make(chan struct{})}
 	go func() {
 		defer close(g.done)
+		defer leave()
 		g.status, g.err = t.Wait()
 	}()
 	return g, nil

@@ -22,13 +22,14 @@ import (
 //
 // The guard of an isolated program has a second channel:
 //
-//	caller to guard     Pid, which is Isolation.FirstPID
-//	guard to caller     an empty message, once the namespaces are set up; or Error
+//	caller to guard     Pid, which is Isolation.FirstPID, and Interface
+//	guard to caller     an empty message with the interface's socket, once all is set up; or Error
 //	caller to guard     an empty message for each socket that the caller needs
 //	guard to caller     an empty message with the socket attached; or Error
 type message struct {
 	Filter      []unix.SockFilter
 	Pid         int
+	Interface   *Interface
 	Status      syscall.WaitStatus
 	Error       string
 	Unavailable bool

@@ -6,12 +6,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -28,11 +30,11 @@ func (s *session) startIsolatedGuard(isolation *Isolation) error {
 	s.guard.Args[0] = initName
 	s.guard.ExtraFiles[networkFD-launcherFD] = theirs.File
 	attr := s.guard.SysProcAttr
-	attr.Cloneflags = unix.CLONE_NEWUSER | unix.CLONE_NEWNET | unix.CLONE_NEWPID | unix.CLONE_NEWIPC | unix.CLONE_NEWNS
+	attr.Cloneflags = unix.CLONE_NEWUSER | unix.CLONE_NEWNET | unix.CLONE_NEWPID | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS | unix.CLONE_NEWNS
 	attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: cmp.Or(os.Geteuid(), nobody), HostID: os.Geteuid(), Size: 1}}
 	attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: cmp.Or(os.Getegid(), nobody), HostID: os.Getegid(), Size: 1}}
 	// A user other than root loses all other capabilities when it executes the guard.
-	attr.AmbientCaps = []uintptr{unix.CAP_NET_ADMIN, unix.CAP_SYS_ADMIN}
+	attr.AmbientCaps = []uintptr{unix.CAP_NET_ADMIN, unix.CAP_NET_RAW, unix.CAP_SYS_ADMIN}
 	err = s.guard.Start()
 	_ = theirs.Close()
 	if errors.Is(err, unix.ENOSPC) {
@@ -41,16 +43,30 @@ func (s *session) startIsolatedGuard(isolation *Isolation) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("creating namespaces: %w", err), ours.Close())
 	}
-	if err = ours.send(message{Pid: isolation.FirstPID}); err == nil {
-		_, _, err = ours.receive()
-	}
-	if err != nil {
+	if s.device, err = requestNamespaces(ours, isolation); err != nil {
 		_, _, _ = ours.Close(), s.guard.Process.Kill(), s.guard.Wait()
 		return fmt.Errorf("setting up namespaces: %w", err)
 	}
 	s.sockets = &socketSource{guard: ours}
 	return nil
 }
+
+// requestNamespaces lets the guard set up its namespaces, and returns the device of their interface.
+func requestNamespaces(guard channel, isolation *Isolation) (io.ReadWriteCloser, error) {
+	if err := guard.send(message{Pid: isolation.FirstPID, Interface: isolation.Interface}); err != nil {
+		return nil, err
+	}
+	_, socket, err := guard.receive()
+	switch {
+	case err != nil || isolation.Interface == nil:
+		return nil, err
+	case socket < 0:
+		return nil, errSocketLost
+	}
+	return newDevice(socket, isolation.Interface)
+}
+
+var errSocketLost = errors.New("the socket did not arrive; too many files may be open")
 
 // socketSource asks the guard for sockets. A socket belongs to the namespace in which it was
 // created, whichever process binds or connects it.
@@ -71,7 +87,7 @@ func (s *socketSource) next() (int, error) {
 	}
 	_, fd, err := s.guard.receive()
 	if err == nil && fd < 0 {
-		err = errors.New("the socket did not arrive; too many files may be open")
+		err = errSocketLost
 	}
 	return fd, err
 }
@@ -84,7 +100,7 @@ func (s *socketSource) adopt(_, _ string, c syscall.RawConn) error {
 		return fmt.Errorf("creating a socket in the namespace: %w", err)
 	}
 	defer unix.Close(inside)
-	// Connections inherit the option. Without it, they would keep a listener from listening again.
+	// Without this option, a connection would keep the program from listening at its source port.
 	if err := unix.SetsockoptInt(inside, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return os.NewSyscallError("setsockopt", err)
 	}
@@ -108,16 +124,29 @@ func isolatedGuard(caller channel, argv []string) error {
 	if err == nil {
 		err = setUpNamespaces()
 	}
+	if err == nil {
+		skipPIDs(m.Pid)
+		err = confirmNamespaces(network, m.Interface)
+	}
 	if err != nil {
 		network.sendError(err)
 		return err
 	}
-	skipPIDs(m.Pid)
-	if err := network.send(message{}); err != nil {
-		return err
-	}
 	go serveSockets(network)
 	return guard(caller, argv)
+}
+
+// confirmNamespaces creates the interface if there is one, and tells the caller that all is set up.
+func confirmNamespaces(caller channel, i *Interface) error {
+	if i == nil {
+		return caller.send(message{})
+	}
+	socket, err := i.create()
+	if err != nil {
+		return err
+	}
+	defer unix.Close(socket)
+	return caller.send(message{}, socket)
 }
 
 func setUpNamespaces() error {
@@ -136,20 +165,7 @@ func setUpNamespaces() error {
 }
 
 func enableLoopback() error {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	request, err := unix.NewIfreq("lo")
-	if err != nil {
-		return err
-	}
-	if err := unix.IoctlIfreq(fd, unix.SIOCGIFFLAGS, request); err != nil {
-		return err
-	}
-	request.SetUint16(request.Uint16() | unix.IFF_UP)
-	return unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, request)
+	return netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}})
 }
 
 // skipPIDs uses up the process IDs below first.

@@ -23,6 +23,8 @@ type session struct {
 	program  *os.Process
 	// sockets is nil unless the program is isolated.
 	sockets *socketSource
+	// device is the caller's end of the program's interface, until Isolation.Prepare has taken it.
+	device io.ReadWriteCloser
 }
 
 func start(cfg Config) (*Process, error) {
@@ -124,7 +126,9 @@ func (s *session) handshake(launcher channel, cfg Config) error {
 		return err
 	}
 	if cfg.Isolation != nil && cfg.Isolation.Prepare != nil {
-		if err := cfg.Isolation.Prepare(&Network{adopt: s.sockets.adopt}); err != nil {
+		network := &Network{Device: s.device, adopt: s.sockets.adopt}
+		s.device = nil
+		if err := cfg.Isolation.Prepare(network); err != nil {
 			return err
 		}
 	}
@@ -142,6 +146,9 @@ func (s *session) close() error {
 	err := errors.Join(s.lifeline.Close(), s.guard.Wait())
 	if s.sockets != nil {
 		s.sockets.close()
+	}
+	if s.device != nil {
+		err = errors.Join(err, s.device.Close())
 	}
 	if s.listener != nil {
 		err = errors.Join(err, s.listener.close())

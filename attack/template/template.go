@@ -40,8 +40,10 @@ const (
 
 // Node has the values of one node.
 type Node struct {
-	Dir   string
-	Ports map[string]Port
+	Dir string
+	// Host and IP are empty unless the node has an address of its own.
+	Host, IP string
+	Ports    map[string]Port
 }
 
 // Port has the addresses of a port, as host:port.
@@ -141,6 +143,9 @@ func (e *expansion) expand(template string, id int) error {
 func (e *expansion) variable(name string, id int) error {
 	values := e.scope.values(id)
 	value, ok := values[name]
+	if !ok && (name == "host" || name == "ip") {
+		return fmt.Errorf("{%s} needs nodes that are hosts: give the ports their numbers, as in `ports: {client: 6379}`, or set `network: hosts`", name)
+	}
 	if !ok {
 		if closest := suggest.Closest(name, slices.Sorted(maps.Keys(values))); closest != "" {
 			return fmt.Errorf("unknown placeholder {%s}: did you mean {%s}?", name, closest)
@@ -157,6 +162,10 @@ func (e *expansion) variable(name string, id int) error {
 func (s *Scope) values(id int) map[string]string {
 	node := &s.Nodes[id-1]
 	values := map[string]string{"id": strconv.Itoa(id), "dir": node.Dir, "nodes": strconv.Itoa(len(s.Nodes)), "here": s.Here}
+	if node.Host != "" {
+		values["host"] = node.Host
+		values["ip"] = node.IP
+	}
 	for name, port := range node.Ports {
 		for prefix, address := range map[string]string{name: port.Public, name + ".public": port.Public, name + ".listen": port.Listen} {
 			values[prefix] = address

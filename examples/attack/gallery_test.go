@@ -171,7 +171,7 @@ func number(t *testing.T, name string) int {
 }
 
 func (e exhibit) skipUnlessPossible(t *testing.T) {
-	if err := cmp.Or(cluster.Check(cluster.Namespaces), cluster.CheckPower()); err != nil {
+	if err := cmp.Or(cluster.Check(cluster.Namespaces, 3), cluster.CheckPower()); err != nil {
 		t.Skipf("this machine cannot run the gallery: %v", err)
 	}
 	for _, program := range e.programs {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/wire"
+	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // startTimeout is how long a program may take to reply to init before it is started again.
@@ -30,6 +31,7 @@ type client struct {
 	settings *Driver
 	env      driver.Env
 	command  string
+	network  process.Network
 
 	// Only Do uses these fields. replied is set once any of the programs has replied to init.
 	state   state
@@ -52,7 +54,7 @@ func (c *client) send(body wire.Body) error {
 
 // start starts a program and sends init. The caller holds mu, or has not shared c yet.
 func (c *client) start() error {
-	p, err := spawn(c.command, c.env)
+	p, err := spawn(c.command, c.env, c.network)
 	if err != nil {
 		return driver.Fatalf("starting the client program %q: %w", c.command, err)
 	}

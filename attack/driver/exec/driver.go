@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/wire"
+	"github.com/holdfastdb/holdfast/attack/process"
 )
 
 // Driver runs one program for each client.
@@ -34,7 +35,7 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 }
 
 // Open implements driver.Driver. It starts the program, but does not wait for its reply to init.
-func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) {
+func (d *Driver) Open(ctx context.Context, env driver.Env) (driver.Client, error) {
 	if err := d.Validate(env.Ports, nil); err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (d *Driver) Open(_ context.Context, env driver.Env) (driver.Client, error) 
 	if err != nil {
 		return nil, driver.Within(err, "command")
 	}
-	c := &client{settings: d, env: env, command: command}
+	c := &client{settings: d, env: env, command: command, network: process.NetworkFrom(ctx)}
 	if err := c.start(); err != nil {
 		return nil, err
 	}

@@ -46,7 +46,7 @@ type program struct {
 	lastID int64
 }
 
-func spawn(command string, env driver.Env) (*program, error) {
+func spawn(command string, env driver.Env, network process.Network) (*program, error) {
 	inRead, inWrite, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func spawn(command string, env driver.Env) (*program, error) {
 		stdin: inWrite, stdout: outRead, stderr: &tail{log: env.Log, last: process.LastBytes{Max: tailSize}},
 		requests: make(chan []byte, 1), lines: make(chan output), killed: make(chan struct{}),
 	}
-	p.group, err = process.Spawn(process.Command{Shell: command, Dir: env.Dir, Stdin: inRead, Stdout: outWrite, Stderr: p.stderr})
+	p.group, err = process.Spawn(process.Command{Shell: command, Dir: env.Dir, Stdin: inRead, Stdout: outWrite, Stderr: p.stderr, Network: network})
 	if err != nil {
 		inWrite.Close()
 		outRead.Close()

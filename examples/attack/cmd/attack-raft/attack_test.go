@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestNoTicketIsIssuedTwice(t *testing.T) {
-	if err := errors.Join(cluster.Check(cluster.Namespaces), cluster.CheckPower()); err != nil {
+	if err := errors.Join(cluster.Check(cluster.Namespaces, 3), cluster.CheckPower()); err != nil {
 		t.Skip(err)
 	}
 	self, err := os.Executable()
