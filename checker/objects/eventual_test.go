@@ -151,7 +151,11 @@ func atEventual(cases map[string]storeCase) map[string]storeCase {
 func TestEventualSet(t *testing.T) {
 	maybe, with, without := outcomeUnknown(setInsert("a")), finalRead(setMembers("a")), finalRead(setMembers())
 	storeCases(t, objects.Set, atEventual(map[string]storeCase{
-		"stale":   {ops: []objects.Operation{setInsert("a"), setMembers("a"), setMembers(), setMembers("a", "a")}},
+		"stale": {ops: []objects.Operation{setInsert("a"), setMembers("a"), setMembers(), setMembers("a")}},
+		"twice": {
+			ops: []objects.Operation{setInsert("a"), setMembers("a", "a")},
+			why: `1 element was listed by a read more often than inserted: "a"`, core: []int64{0, 1},
+		},
 		"late":    {ops: []objects.Operation{maybe, with, without}},
 		"lookups": {ops: []objects.Operation{setInsert("a"), setInsert("b"), setContains("a", false), setContains("a", true), setContains("b", true)}},
 		"lost": {

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/objects/internal/sweep"
 )
 
-// checkSet decides one set. A read that lists an element twice is treated as if it listed the
-// element once, because clients often return a set as a list and Jepsen's set checkers accept this.
+// checkSet decides one set. Stores often keep a set as a list, so a read may list an element once
+// for each of its inserts. One more shows that an insert was applied twice.
 func checkSet(c *checking, ops []*Operation) decision {
 	finals := findFinalReads(ops)
 	h := newSetHistory(ops)
@@ -58,6 +58,10 @@ type setElement struct {
 	firstFound, lastFound *Operation
 	// lastMissed was called last of the reads that did not find the element.
 	lastMissed *Operation
+	// inserts counts the inserts. repeating is the read that lists the element most often, namely
+	// 1+repetitions times.
+	inserts, repetitions int
+	repeating            *Operation
 }
 
 func newSetHistory(ops []*Operation) *setHistory {
@@ -87,6 +91,7 @@ func newSetHistory(ops []*Operation) *setHistory {
 			}
 			n.Members = slices.Clone(listed)
 			slices.Sort(n.Members)
+			h.noteRepetitions(o, n.Members)
 			n.Members = slices.Compact(n.Members)
 			h.reads = append(h.reads, int32(len(h.ops)))
 		default:
@@ -97,6 +102,22 @@ func newSetHistory(ops []*Operation) *setHistory {
 	}
 	h.noteMisses()
 	return h
+}
+
+// noteRepetitions finds the elements that occur more than once among the sorted members of a read.
+func (h *setHistory) noteRepetitions(read *Operation, members []int32) {
+	repetitions := 0
+	for i := 1; i < len(members); i++ {
+		if members[i] != members[i-1] {
+			repetitions = 0
+			continue
+		}
+		repetitions++
+		if e := &h.elements[members[i]]; repetitions > e.repetitions {
+			e.repetitions = repetitions
+			e.repeating = read
+		}
+	}
 }
 
 // note updates the elements of an operation. It must be called in the order of the calls.
@@ -110,6 +131,7 @@ func (h *setHistory) note(o *Operation, n *sweep.Op) {
 	switch e := &h.elements[n.Element]; {
 	case o.Action == Insert:
 		e.insert, e.known = firstCalled(e.insert, o), firstReturned(e.known, o)
+		e.inserts++
 	case o.Action == Remove:
 		e.remove, h.removals = firstCalled(e.remove, o), true
 	case o.Yes:
@@ -184,9 +206,10 @@ func firstReturned(a, b *Operation) *Operation {
 	return a
 }
 
-// unexpected finds the elements that a read returned although no insert of them had been called.
+// unexpected finds the elements that a read returned although no insert of them had been called,
+// or more often than they were inserted.
 func (h *setHistory) unexpected() decision {
-	var invented, early setAnomaly
+	var invented, early, repeated setAnomaly
 	for v := range h.elements {
 		switch e := &h.elements[v]; {
 		case e.firstFound == nil:
@@ -194,9 +217,12 @@ func (h *setHistory) unexpected() decision {
 			invented.add(e.value, e.firstFound)
 		case e.firstFound.before(e.insert):
 			early.add(e.value, e.firstFound, e.insert)
+		case e.repetitions >= e.inserts:
+			repeated.add(e.value, e.insert, e.repeating)
 		}
 	}
-	return joinViolations(invented.violation("in the set without having been inserted"), early.violation("in the set before being inserted"))
+	return joinViolations(invented.violation("in the set without having been inserted"), early.violation("in the set before being inserted"),
+		repeated.violation("listed by a read more often than inserted"))
 }
 
 // missing finds the elements that a read lacks, although they were known to be in the set before

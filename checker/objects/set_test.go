@@ -96,6 +96,25 @@ func applyToSet(state string, o *objects.Operation) (string, bool) {
 	return next, o.Action != objects.Members || o.Return != objects.Never && next == state
 }
 
+// legalSet adds to the brute force that no read lists an element more often than it is inserted.
+func legalSet(ops []objects.Operation) bool {
+	for _, read := range ops {
+		unused := map[string]int{}
+		for _, o := range ops {
+			if o.Action == objects.Insert {
+				unused[o.Value]++
+			}
+		}
+		for _, v := range read.Values {
+			unused[v]--
+			if unused[v] < 0 && read.Return != objects.Never {
+				return false
+			}
+		}
+	}
+	return storeLinearizable(ops, applyToSet)
+}
+
 // toggle adds an element to the result of a read, or takes it away.
 func toggle(o *objects.Operation, v string) {
 	if at := slices.Index(o.Values, v); at >= 0 {
@@ -133,8 +152,8 @@ func TestSetAgreesWithBruteForce(t *testing.T) {
 				}
 			}
 			coarsenTimes(r, ops)
-			legal := storeLinearizable(ops, applyToSet)
-			if f := requireSameVerdict(t, objects.Set, ops, legal); f != nil && storeLinearizable(storeForget(ops, f), applyToSet) {
+			legal := legalSet(ops)
+			if f := requireSameVerdict(t, objects.Set, ops, legal); f != nil && legalSet(storeForget(ops, f)) {
 				t.Fatalf("%s: no contradiction in\n%v\nof\n%v", f.Why, describeHistory(f.Operations), describeHistory(ops))
 			}
 			verdicts[legal]++
@@ -147,7 +166,11 @@ func TestSetAgreesWithBruteForce(t *testing.T) {
 func TestSetFindings(t *testing.T) {
 	slow := func(call int64, o objects.Operation) objects.Operation { return storeDuring(call, 1000+call, o) }
 	storeCases(t, objects.Set, map[string]storeCase{
-		"duplicates": {ops: []objects.Operation{setInsert("a"), setInsert("b"), setMembers("b", "a", "b")}},
+		"listed once for each insert": {ops: []objects.Operation{setInsert("b"), setInsert("a"), setInsert("b"), setMembers("b", "a", "b")}},
+		"applied twice": {
+			ops: []objects.Operation{setInsert("a"), setInsert("b"), setMembers("b", "a", "b")},
+			why: `1 element was listed by a read more often than inserted: "b"`, core: []int64{1, 2},
+		},
 		"lost and stale": {
 			ops: []objects.Operation{setInsert("a"), setInsert("b"), setInsert("c"), setMembers("a"), setMembers("b")},
 			why: `"a" had been inserted, but a later read lacks it; 2 elements were lost: "a", "c"; 1 element was stale: "b"`, core: []int64{0, 1, 3, 4},
