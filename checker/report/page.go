@@ -65,6 +65,8 @@ type page struct {
 	Settings          []Section
 	Notes             []string
 	Sharded, HasNodes bool
+	// Logs are excerpts that belong to no violation.
+	Logs []RunLog
 	// Objects is set if the history consists of operations on objects instead of keys.
 	Objects bool
 	// Run is set for a run against a system whose leaders are not known.

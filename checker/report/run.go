@@ -23,6 +23,7 @@ const (
 	maxMarked = 2_000
 	// A finding shows up to maxLogs logs, with up to maxLogLines lines each.
 	maxLogs, maxLogLines = 6, 20
+	maxMessageLines      = 60
 )
 
 // RunData is the content of a report on a run against any system. The caller describes the
@@ -43,6 +44,8 @@ type RunData struct {
 	Operations []RunOperation
 	// Findings explain the first violations of the verdict, in the same order.
 	Findings []RunFinding
+	// Logs are shown apart from any violation.
+	Logs []RunLog
 	// Transactions is the history that the anomalies of Findings refer to. It may be nil.
 	Transactions *history.History
 	// Events has the faults and the states of the nodes. It may be nil.
@@ -80,6 +83,8 @@ type RunLog struct{ Title, Lines string }
 // runFinding is a finding as the template shows it.
 type runFinding struct {
 	objectFinding
+	// Lines takes the place of Why for a message of several lines.
+	Lines   string
 	Details []string
 	Logs    []RunLog
 }
@@ -92,6 +97,7 @@ func WriteRun(w io.Writer, d *RunData) error {
 	for _, s := range d.Settings {
 		p.Settings = append(p.Settings, Section{plain(s.Title, maxMessage), plainFacts(s.Facts)})
 	}
+	p.Logs = plainLogs(d.Logs)
 	r := &runHistory{RunData: d, clock: clock{base: d.Began}}
 	payload, texts := r.timeline(p.runViolations(r))
 	p.Notes = append(notes(payload, texts), p.Notes...)
@@ -111,6 +117,9 @@ func (p *page) runViolations(r *runHistory) (marked [][]int) {
 		if i < min(len(r.Findings), maxRunFindings) {
 			f := &r.Findings[i]
 			out.Run = r.describe(f, out.Message)
+			if len(f.Operations) == 0 && strings.Contains(v.Message, "\n") {
+				out.Run.Lines = plainLines(v.Message, maxMessageLines)
+			}
 			if f.Anomaly != nil && r.Transactions != nil {
 				out.Drawing = draw(r.Transactions, f.Anomaly)
 			}
@@ -164,15 +173,27 @@ func (r *runHistory) describe(f *RunFinding, why string) *runFinding {
 	for _, text := range f.Details[:min(len(f.Details), maxFindingRows)] {
 		out.Details = append(out.Details, plain(text, maxFindingText))
 	}
-	for _, log := range f.Logs[:min(len(f.Logs), maxLogs)] {
-		lines := strings.Split(log.Lines, "\n")
-		lines = lines[max(0, len(lines)-maxLogLines):]
-		for i, line := range lines {
-			lines[i] = plain(line, maxFindingText)
-		}
-		out.Logs = append(out.Logs, RunLog{plain(log.Title, maxFindingText), strings.Join(lines, "\n")})
-	}
+	out.Logs = plainLogs(f.Logs)
 	return out
+}
+
+func plainLogs(logs []RunLog) (shown []RunLog) {
+	for _, log := range logs[:min(len(logs), maxLogs)] {
+		lines := strings.Split(log.Lines, "\n")
+		last := strings.Join(lines[max(0, len(lines)-maxLogLines):], "\n")
+		shown = append(shown, RunLog{plain(log.Title, maxFindingText), plainLines(last, maxLogLines)})
+	}
+	return shown
+}
+
+// plainLines is plain for the first lines of a text.
+func plainLines(text string, most int) string {
+	lines := strings.Split(text, "\n")
+	lines = lines[:min(len(lines), most)]
+	for i, line := range lines {
+		lines[i] = plain(line, maxFindingText)
+	}
+	return strings.Join(lines, "\n")
 }
 
 func clientAtNode(op *RunOperation) string { return fmt.Sprintf("%d, node %d", op.Client, op.Node) }
