@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
@@ -16,6 +17,8 @@ import (
 type Options struct {
 	// Filesystem decides what a power loss may leave. The default is Ext4.
 	Filesystem Filesystem
+	// WriteBack is the age at which changes become durable without a sync, or 0 if they never do.
+	WriteBack time.Duration
 	// Seed chooses what power losses leave.
 	Seed uint64
 	// PointsOnly makes a Disk that only finds crash points and delays syncs. It saves nothing,
@@ -39,6 +42,8 @@ type Disk struct {
 	syncing map[int]syncingWrite
 	broken  breakage
 	delays  []*syncDelay
+	// wroteBack is when the changes that are due were last written back.
+	wroteBack time.Time
 	// blind is the first failure to inspect a call (ROLLBACK-6).
 	blind error
 	// seen has the counts since the last power loss, and usage those of the whole run.

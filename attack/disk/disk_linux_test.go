@@ -347,6 +347,22 @@ func TestRestartDoesNotSync(t *testing.T) {
 	require.Equal(t, "initial unsynced", read(t, d, "f"))
 }
 
+// ROLLBACK-10
+func TestOldChangesAreWrittenBack(t *testing.T) {
+	for writeBack, want := range map[time.Duration]string{0: "", time.Hour: "unsynced", time.Nanosecond: "unsyncedunsynced"} {
+		d := newDisk(t)
+		d.options.WriteBack = writeBack
+		require.NoError(t, os.WriteFile(filepath.Join(d.dir, "f"), nil, 0o644))
+		run(t, d, "write")
+		d.Age()
+		run(t, d, "write")
+		loss, err := d.PowerLoss()
+		require.NoError(t, err)
+		require.Equal(t, want, read(t, d, "f"))
+		require.Equal(t, writeBack == 0, loss.TookOld)
+	}
+}
+
 // blockWatcher reports the calls that a Disk blocks.
 type blockWatcher struct {
 	*Disk

@@ -34,6 +34,7 @@
 //	ROLLBACK-9  After a failed sync its data remains readable, but no later sync saves it. A power
 //	            loss takes it, except in the pages that were written again. Mapped files are the
 //	            exception: a store cannot be seen, so their data merely remains unsynced.
+//	ROLLBACK-10 With Options.WriteBack, a power loss takes no change that is older than that.
 //
 // # Doubt
 //

@@ -49,6 +49,13 @@ func (d *Disk) Repair() int {
 	return calls
 }
 
+// Failed reports whether a call has failed or was short since Break.
+func (d *Disk) Failed() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.broken.calls > 0
+}
+
 // syncFails reports whether the sync of a file fails. writes is set if the call is a write too.
 func (d *Disk) syncFails(s *site, t *target, writes bool, now time.Time) bool {
 	b, rec := &d.broken, d.files.records[t.id]

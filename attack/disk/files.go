@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"time"
 )
 
 // The limits of one Disk's records (ROLLBACK-8).
@@ -32,6 +33,8 @@ type record struct {
 	// file is open for reading. That also keeps the inode number from being reused (ROLLBACK-3).
 	file sparseFile
 	undo *undoLog
+	// dirtied is the time of the first change since the file was last synced as a whole.
+	dirtied time.Time
 }
 
 // sparseFile implements contents.
@@ -98,7 +101,7 @@ func (fs *files) open(t *target) bool {
 		_ = file.Close()
 		return false
 	}
-	fs.records[t.id] = &record{file: sparseFile{file}, undo: newUndoLog(t.size)}
+	fs.records[t.id] = &record{file: sparseFile{file}, undo: newUndoLog(t.size), dirtied: time.Now()}
 	return true
 }
 
@@ -129,6 +132,9 @@ func (fs *files) sync(id fileID, r span) {
 			return err
 		}
 		rec.undo.sync(info.Size(), r)
+		if r == everything {
+			rec.dirtied = time.Now()
+		}
 		if !fs.mapped[id] {
 			return nil
 		}

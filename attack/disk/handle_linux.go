@@ -33,6 +33,9 @@ func (d *Disk) Handle(c *sandbox.Call) sandbox.Action {
 	defer d.mu.Unlock()
 	d.points.running = true
 	d.finishSynchronousWrite(c.Thread)
+	if now := time.Now(); now.Sub(d.wroteBack) >= writeBackPoll {
+		d.writeBack(now)
+	}
 	r := &request{disk: d, call: c}
 	for _, row := range calls {
 		if row.number != c.Number {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/holdfastdb/holdfast/internal/crash"
 )
@@ -36,6 +37,9 @@ const (
 	creation = "the creation of "
 	removal  = "the removal of "
 )
+
+// isUndone ends the sentence about a change that has not survived.
+const isUndone = " is undone"
 
 // maxChanges is the length of a journal at which its older changes become durable.
 const maxChanges = 2048
@@ -83,6 +87,7 @@ type nameChange struct {
 	oldMode fs.FileMode
 	// text describes the change, as in "the rename of a to b".
 	text string
+	at   time.Time
 }
 
 // directory returns the directory at a path.
@@ -125,6 +130,7 @@ func (j *journal) add(c *nameChange, loser entry) (err error) {
 	if err != nil {
 		return err
 	}
+	c.at = time.Now()
 	if j.changes = append(j.changes, c); len(j.changes) >= maxChanges {
 		j.retire(func(i int) bool { return i < maxChanges/2 })
 	}
@@ -199,8 +205,9 @@ func (j *journal) close() {
 	_ = os.RemoveAll(j.scratch)
 }
 
-// lose undoes the changes that do not survive, newest first, and describes them.
-func (j *journal) lose(style crash.Style, random crash.Random) (undone []string, err error) {
+// lose undoes the changes that do not survive, newest first, and describes them. It also reports
+// whether one of them was old.
+func (j *journal) lose(style crash.Style, random crash.Random) (undone []string, old bool, err error) {
 	style.Prefix = style.Partial && !j.posix
 	for i, kept := range slices.Backward(crash.Names(style, random, j.touched())) {
 		if kept {
@@ -210,14 +217,15 @@ func (j *journal) lose(style crash.Style, random crash.Random) (undone []string,
 		// With POSIX, the removal of the directory may have survived.
 		happened, err := j.undo(c)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return undone, fmt.Errorf("undoing %s: %w", c.text, err)
+			return undone, old, fmt.Errorf("undoing %s: %w", c.text, err)
 		}
 		if happened && err == nil {
-			undone = append(undone, c.text+" is undone")
+			undone = append(undone, c.text+isUndone)
+			old = old || isOld(c.at)
 		}
 	}
 	slices.Reverse(undone)
-	return withoutTemporaryFiles(undone), nil
+	return withoutTemporaryFiles(undone), old, nil
 }
 
 // withoutTemporaryFiles drops each creation that is directly followed by the removal of its name.

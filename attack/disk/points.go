@@ -36,6 +36,9 @@ const (
 	// after it has begun to serve. Nothing unsynced survives that power loss. It exposes a recovery
 	// that trusts what a killed predecessor has left in the page cache.
 	PowerLossAtFirstSync
+	// FirstStart is for a program that is about to set up its directory, or to continue with that.
+	// It chooses a call that no earlier start has got to, and waits until Disarm.
+	FirstStart
 	// syncError chooses a sync that fails.
 	syncError
 	aims
@@ -43,7 +46,7 @@ const (
 
 func (a Aim) atStart() bool { return a == PowerLossAtStart || a == KillAtStart }
 
-func (a Aim) beforeStart() bool { return a.atStart() || a == PowerLossAtFirstSync }
+func (a Aim) beforeStart() bool { return a.atStart() || a == PowerLossAtFirstSync || a == FirstStart }
 
 const (
 	// patience is how long a trigger waits for its sites, and grace how long it then waits for any
@@ -83,6 +86,9 @@ type site struct {
 	// last is the time of the last call, run the length of its burst, and burst the longest one.
 	last       time.Time
 	run, burst int
+	// inLife counts the calls of the running program, and explored is the highest such count that a
+	// trigger for FirstStart has seen.
+	inLife, explored int
 	// data and names are the styles that power losses here have yet to try.
 	data, names deck
 }
@@ -95,6 +101,9 @@ type trigger struct {
 	// deadline it fires anywhere.
 	limit float64
 	skip  map[*site]int
+	// A trigger for FirstStart has a source of random numbers, and the time of the last new call.
+	draw    func(int) int
+	lastNew time.Time
 }
 
 // points chooses the calls at which a program crashes. It reads no clock.
@@ -134,6 +143,7 @@ func (p *points) observe(call, file string, sync bool, now time.Time) *site {
 		s.run = 0
 	}
 	s.calls, s.last, s.run = s.calls+1, now, s.run+1
+	s.inLife++
 	s.burst = max(s.burst, min(s.run, maxBurst))
 	return s
 }
@@ -153,7 +163,7 @@ func (p *points) candidates(aim Aim) (sites []*site) {
 
 // newTrigger aims at the sites of the lowest cost. draw returns a number below its argument.
 func (p *points) newTrigger(aim Aim, now time.Time, draw func(int) int) *trigger {
-	t := &trigger{aim: aim, began: now, deadline: now, limit: math.Inf(1), skip: map[*site]int{}}
+	t := &trigger{aim: aim, began: now, deadline: now, limit: math.Inf(1), skip: map[*site]int{}, draw: draw, lastNew: now}
 	sites, skip := p.candidates(aim), draw(2*3*maxBurst)
 	for _, s := range sites {
 		t.limit, t.deadline, t.skip[s] = min(t.limit, s.cost[aim]), now.Add(patience), skip%max(1, s.burst)
@@ -169,6 +179,8 @@ func (p *points) newTrigger(aim Aim, now time.Time, draw func(int) int) *trigger
 func (p *points) fires(t *trigger, s *site, unsynced bool, now time.Time) bool {
 	late := now.After(t.deadline)
 	switch {
+	case t.aim == FirstStart:
+		return p.firesInFirstStart(t, s, now)
 	case t.aim == PowerLossAtFirstSync:
 		return s.sync && !s.Starting
 	case late && (s.sync || t.aim == Kill || t.aim == KillAtStart):
@@ -218,7 +230,7 @@ func (p *points) stopsAt(s *site, unsynced bool, now time.Time) bool {
 
 // due reports whether it is time for the crash.
 func (p *points) due(now time.Time) bool {
-	if t := p.armed; t != nil && !p.stalled && now.After(t.deadline.Add(grace)) {
+	if t := p.armed; t != nil && t.aim != FirstStart && !p.stalled && now.After(t.deadline.Add(grace)) {
 		p.missed(t)
 		p.stalled = true
 	}
@@ -242,6 +254,7 @@ func (p *points) exited() {
 	p.armed, p.stalled, p.reached, p.running, p.serving = nil, false, nil, false, false
 	for _, s := range p.sites {
 		s.run = 0
+		s.inLife = 0
 	}
 }
 
@@ -296,7 +309,8 @@ func (d *Disk) Stall() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.points.stalled = d.points.running
-	if time.Since(d.usage.lastLoss) < 3*longStall {
+	inFirstStart := d.points.armed != nil && d.points.armed.aim == FirstStart
+	if inFirstStart || time.Since(d.usage.lastLoss) < 3*longStall {
 		return shortStall
 	}
 	return longStall

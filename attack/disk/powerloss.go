@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/crash"
@@ -25,7 +26,22 @@ type Loss struct {
 	Files []string
 	// Undone has a sentence for each change of a name that was undone, and for each of Files.
 	Undone []string
+	// TookOld is set if Linux would usually have written back one of those changes by itself.
+	TookOld bool
 }
+
+// FilesOf returns the paths that a sentence of Loss.Undone is about. A path with a space is split.
+func FilesOf(undone string) []string {
+	change, ofNames := strings.CutSuffix(undone, isUndone)
+	if !ofNames {
+		return strings.Fields(undone)[:1]
+	}
+	_, paths, _ := strings.Cut(change, " of ")
+	return strings.Fields(paths)
+}
+
+// Emptied reports whether a sentence of Loss.Undone is about a file that has lost all its data.
+func Emptied(undone string) bool { return strings.Contains(undone, "has 0 bytes instead") }
 
 // The styles of power losses, for the contents of files and for their names.
 var (
@@ -62,8 +78,12 @@ func (d *deck) draw(styles []crash.Style, random *rand.Rand) crash.Style {
 // styles chooses the styles of a power loss. The first one takes everything, since a run may have
 // few, and that exposes a missing sync.
 func (d *Disk) styles() (data, names crash.Style) {
-	last, first := d.points.last, d.usage.lastLoss.IsZero()
-	d.usage.lastLoss = time.Now()
+	last := d.points.last
+	inFirstStart := last.trigger != nil && last.trigger.aim == FirstStart
+	first := d.usage.lastLoss.IsZero() && !inFirstStart
+	if !inFirstStart {
+		d.usage.lastLoss = time.Now()
+	}
 	if first || last.trigger != nil && last.trigger.aim == PowerLossAtFirstSync {
 		return data, names
 	}
@@ -86,6 +106,7 @@ func (d *Disk) styles() (data, names crash.Style) {
 func (d *Disk) PowerLoss() (Loss, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.writeBack(time.Now())
 	return d.lose(d.styles())
 }
 
@@ -98,7 +119,7 @@ func (d *Disk) lose(data, names crash.Style) (loss Loss, err error) {
 	if d.blind != nil {
 		return loss, fmt.Errorf("disk: cannot tell what was synced in %s: %w", d.dir, d.blind)
 	}
-	if loss.Undone, err = d.names.lose(names, d.random); err != nil {
+	if loss.Undone, loss.TookOld, err = d.names.lose(names, d.random); err != nil {
 		return loss, fmt.Errorf("disk: %w", err)
 	}
 	d.usage.NamesUndone += int64(len(loss.Undone))
@@ -111,9 +132,10 @@ func (d *Disk) lose(data, names crash.Style) (loss Loss, err error) {
 		case err != nil || !entry.Type().IsRegular():
 			return err
 		}
-		done, err := d.rollBack(path, data)
+		done, old, err := d.rollBack(path, data)
 		if name, _ := d.relative(path); done.bytes > 0 {
 			loss.Bytes += done.bytes
+			loss.TookOld = loss.TookOld || old
 			loss.Files, loss.Undone = append(loss.Files, name), append(loss.Undone, name+" "+done.String())
 			if done.torn {
 				d.usage.FilesTorn++
@@ -127,30 +149,31 @@ func (d *Disk) lose(data, names crash.Style) (loss Loss, err error) {
 	return loss, nil
 }
 
-func (d *Disk) rollBack(path string, style crash.Style) (done damage, err error) {
+// rollBack tears a file. It also reports whether the first unsynced change of that file was old.
+func (d *Disk) rollBack(path string, style crash.Style) (done damage, old bool, err error) {
 	info, err := os.Lstat(path)
 	if err != nil {
-		return done, err
+		return done, false, err
 	}
 	rec := d.files.records[idOf(info)]
 	if rec == nil {
-		return done, nil
+		return done, false, nil
 	}
 	defer d.files.forget(idOf(info))
 	if mode := info.Mode(); mode&0o600 != 0o600 {
 		// The program may have made the file read-only after writing it.
 		if err := rec.file.Chmod(mode | 0o600); err != nil {
-			return done, err
+			return done, false, err
 		}
 		defer func() { err = errors.Join(err, rec.file.Chmod(mode)) }()
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return done, err
+		return done, false, err
 	}
 	d.files.update(idOf(info), func(rec *record, _ int64) error {
 		done, err = rec.undo.tear(sparseFile{file}, info.Size(), style, d.random)
 		return nil
 	})
-	return done, errors.Join(err, file.Close())
+	return done, isOld(rec.dirtied), errors.Join(err, file.Close())
 }
