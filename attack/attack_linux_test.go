@@ -3,6 +3,7 @@ package attack_test
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -28,6 +29,12 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "serve" {
 		log.Fatal(serve(os.Args[2], os.Args[3]))
 	}
+	if len(os.Args) == 3 && os.Args[1] == "client" {
+		if err := runClient(os.Args[2]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if len(os.Args) == 3 && os.Args[1] == "lose-power" {
 		_, err := attack.Execute(context.Background(), attack.Test{
 			Start: []string{"false {client}"}, Client: driver.Func(open), Workload: workload.Options{Name: "set"},
@@ -50,6 +57,31 @@ func open(_ context.Context, env driver.Env) (driver.Client, error) {
 		line, err := bufio.NewReader(c).ReadString('\n')
 		return driver.Result{Values: strings.Fields(line)}, err
 	}), nil
+}
+
+// runClient is a program for the driver exec. It fails at once if it cannot reach the server.
+func runClient(address string) error {
+	dial := func(ctx context.Context, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	client, _ := open(context.Background(), driver.Env{Dial: dial})
+	_, err := client.Do(context.Background(), driver.Op{Key: "probe"})
+	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); err == nil && in.More(); {
+		var request struct {
+			Body struct {
+				Type, Key string
+				Element   json.Number
+			}
+		}
+		var result driver.Result
+		if err = in.Decode(&request); err == nil && request.Body.Type != "init" {
+			result, err = client.Do(context.Background(), driver.Op{Key: request.Body.Key, Value: request.Body.Element.String()})
+		}
+		if err == nil {
+			err = out.Encode(map[string]any{"type": request.Body.Type + "_ok", "value": result.Values})
+		}
+	}
+	return err
 }
 
 func setServer(t *testing.T, bug string) attack.Test {

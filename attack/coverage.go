@@ -31,7 +31,8 @@ const maxShown = 6
 type coverage struct {
 	test *Test
 	disk.Usage
-	powerLosses, kills int
+	// powerLosses and kills include firstCrashes, which are those of a first start.
+	powerLosses, kills, firstCrashes int
 }
 
 // Coverage implements engine.Servers.
@@ -42,16 +43,18 @@ func (s *system) Coverage(writes int) engine.Coverage {
 			usages = append(usages, s.Usage(id))
 		}
 	}
-	out := newCoverage(s.test, s.Crashes(), usages).describe(writes)
+	seen := newCoverage(s.test, s.Crashes(), usages)
+	seen.firstCrashes = s.firstCrashes
+	out := seen.describe(writes)
 	if restarts, rejoins := s.Rejoins(); s.test.Nodes > 1 && restarts > 0 {
 		out.Case.Evidence.Add(counterRejoins, int64(rejoins))
-		out.Facts = slices.Insert(out.Facts, 0, report.Fact{Name: "rejoins", Value: s.describeRejoins(rejoins)})
+		out.Facts = slices.Insert(out.Facts, 0, report.Fact{Name: "rejoins", Value: s.describeRejoins(restarts, rejoins)})
 	}
 	return out
 }
 
-func (s *system) describeRejoins(rejoins int) string {
-	text := fmt.Sprint(rejoins)
+func (s *system) describeRejoins(restarts, rejoins int) string {
+	text := fmt.Sprintf("%d of %s led to an answer for a client of that node", rejoins, plural.Of(restarts, "restart"))
 	serving := s.Serving()
 	for _, id := range s.Members()[:min(s.test.Nodes, s.test.Clients)] {
 		if !slices.Contains(serving, id) {
@@ -144,9 +147,12 @@ func (c *coverage) describeCrashes(sitesHit int) string {
 	if len(c.Sites) > 0 {
 		text += fmt.Sprintf(", at %d of %s", sitesHit, plural.Of(len(c.Sites), "call site"))
 	}
+	if c.firstCrashes > 0 {
+		text += fmt.Sprintf(", %d of them in a first start", c.firstCrashes)
+	}
 	if c.powerLosses > 0 {
-		text += fmt.Sprintf("; they tore %s and undid %s (filesystem: %s)",
-			plural.Of(int(c.FilesTorn), "file"), plural.Of(int(c.NamesUndone), "directory change"), c.test.Filesystem)
+		text += fmt.Sprintf("; they tore %s and undid %s (%s)",
+			plural.Of(int(c.FilesTorn), "file"), plural.Of(int(c.NamesUndone), "directory change"), c.test.diskModel())
 	}
 	return text
 }
@@ -189,8 +195,14 @@ func (c *coverage) untried() (all []string) {
 	if t.Clients < t.Nodes {
 		all = append(all, fmt.Sprintf("requests to the nodes after node %d, which have no clients", t.Clients))
 	}
+	if c.powerLosses+c.kills > 0 && c.firstCrashes == 0 {
+		all = append(all, fmt.Sprintf("a crash in the first start (%s)", cmp.Or(t.firstStartObstacle(), "none of its calls on files was chosen")))
+	}
 	if c.powerLosses == 0 {
 		return all
+	}
+	if t.WriteBack != 0 {
+		all = append(all, fmt.Sprintf("losing changes from before the workload, or older than %v (remove writeback)", t.WriteBack))
 	}
 	if t.Filesystem == string(disk.Untorn) {
 		all = append(all, "torn writes (`filesystem: ext4`)")

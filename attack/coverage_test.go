@@ -1,6 +1,7 @@
 package attack
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -46,7 +47,8 @@ func TestCoverageAddsUpTheNodes(t *testing.T) {
 		{Name: "crashes", Value: "1 power loss and 1 kill, at 1 of 2 call sites; they tore 2 files and undid 0 directory changes (filesystem: posix)"},
 		{Name: "files", Value: "log (10 writes, 8 syncs)"},
 		{Name: "never hit", Value: "remove log"},
-		{Name: "not tried", Value: "the faults pause, partition, delay, wipe, corrupt, pause-client, sync-error, full-disk, clock, slow-sync, hang-sync, throttle, burst, stop, command"},
+		{Name: "not tried", Value: "the faults pause, partition, delay, wipe, corrupt, pause-client, sync-error, full-disk, clock, slow-sync, hang-sync, throttle, burst, stop, command; " +
+			"a crash in the first start (none of its calls on files was chosen)"},
 	}, newCoverage(&test, crashes, []disk.Usage{usage(0), usage(1)}).describe(10).Facts)
 }
 
@@ -58,6 +60,19 @@ func TestTheNearestCrashesAreSuspected(t *testing.T) {
 	for window, want := range map[[2]int64][]cluster.Crash{
 		{5, 40}: crashes[:1], {15, 40}: crashes[1:], {15, 25}: crashes[1:2], {25, 25}: crashes[:2], {35, 35}: crashes[2:], {1, 5}: nil,
 	} {
-		require.Equal(t, want, suspects(crashes, time.Unix(window[0], 0), time.Unix(window[1], 0)), window)
+		require.Equal(t, want, suspects(crashes, time.Unix(window[0], 0), time.Unix(window[1], 0), complaint{}), window)
 	}
+}
+
+func TestTheFileThatANodeComplainsAboutComesFirst(t *testing.T) {
+	about := complaint{fatal: words("Failed to setup node ID"), output: words("raft: starting")}
+	crashes := []cluster.Crash{
+		{At: time.Unix(10, 0), Power: true, Undone: []string{
+			"a has 5 bytes instead of 9", "the creation of data/raft is undone", "b has 0 bytes instead of 9", "data/node-id has 3 bytes instead of 36",
+		}},
+		{At: time.Unix(20, 0), Undone: []string{"c has 0 bytes instead of 9"}},
+	}
+	require.Equal(t, crashes, suspects(crashes, time.Unix(30, 0), time.Unix(30, 0), about))
+	lines := (&system{test: &Test{}}).describeCrash(crashes[0], time.Unix(0, 0), about)
+	require.Regexp(t, `^- data/node-id .*- b .*- the creation .*- a `, strings.Join(lines[1:], " "))
 }

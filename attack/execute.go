@@ -90,6 +90,11 @@ func (t *Test) checkFaults(network cluster.Network) error {
 			return fmt.Errorf("%w, because of its fault %s: %w", ErrUnavailable, f.Kind, err)
 		}
 	}
+	if t.CrashFirstStart != nil && *t.CrashFirstStart {
+		if err := cluster.CheckPower(); err != nil {
+			return fmt.Errorf("%w, because of its setting crash-first-start: %w", ErrUnavailable, err)
+		}
+	}
 	if t.Bandwidth != "" && t.Nodes > 1 {
 		if err := cluster.CheckLinks(network); err != nil {
 			return fmt.Errorf("%w, because of its setting bandwidth: %w", ErrUnavailable, err)
@@ -103,11 +108,11 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 	if err != nil {
 		return nil, err
 	}
+	catchUp := max(t.Workload.Settle, workload.CatchUp)
 	cfg := engine.Config{
 		Name: t.Name, Dir: dir, Driver: t.Client, Workload: w, Faults: t.plan(), Course: course.New(),
 		Clients: t.Clients, Rate: t.Rate, Load: t.Load, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
-		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), ExitHints: exitHints,
-		Convergence: max(t.Workload.Settle, engine.DefaultConvergence),
+		Settle: catchUp, Convergence: catchUp, StaleReads: workload.AllowsStaleReads(w), ExitHints: exitHints,
 		SaveScript: func(script []Step, lasted time.Duration) error {
 			return t.withScript(script, lasted).Save(filepath.Join(dir, ScriptFile))
 		},
@@ -130,6 +135,9 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 		return nil, err
 	}
 	cfg.System, cfg.Digest = servers, servers.digester()
+	if t.firstStartObstacle() == "" {
+		cfg.FirstStart = servers
+	}
 	return engine.Run(process.WithNetwork(ctx, servers), cfg)
 }
 

@@ -62,6 +62,10 @@ func TestAMistakeGetsItsLineAndASuggestion(t *testing.T) {
 		{"nodes: 3", "nodes: 300", 1, "nodes: must be between 1 and 32, got 300"},
 		{"nodes: 3", "nodes:", 1, "nodes: has no value"},
 		{"[client, peer]", "[2379, 2380]", 2, `ports[0]: "2379" is not a name`},
+		{"[client, peer]", "{client: 2379, peer: 70000}", 2, "ports[1]: the number of the port peer must be between 1 and 65535"},
+		{"[client, peer]", "{client: 2379, peer: 2380}\nnetwork: namespace", 2, "ports with numbers need `network: hosts`"},
+		{"for: 60s", "setup: ping {host}", 13, "{host} needs nodes that are hosts"},
+		{"for: 60s", "writeback: -1s", 13, "writeback: must be between"},
 		{"[client, peer]", "[client, dir]", 2, "{dir} has another meaning"},
 		{"[client, peer]", "[client, peer, admin]", 3, "tell the server to listen on {admin} or {admin.port}"},
 		{"urls http://{peer}\n", "urls http://{per}\n", 6, "start: unknown placeholder {per}: did you mean {peer}?"},
@@ -144,4 +148,11 @@ func FuzzParse(f *testing.F) {
 			require.NotEmpty(t, err.Error())
 		}
 	})
+}
+
+func TestAHostIsNamedAsTheLeaderByItsNameOrItsAddress(t *testing.T) {
+	scope := &template.Scope{Nodes: []template.Node{{Host: "n1", IP: "10.77.0.1"}, {Host: "n2", IP: "10.77.0.2"}}}
+	for output, want := range map[string]uint64{`"10.77.0.2:8300"`: 2, "rabbit@n2": 2, "n1.": 1, "2": 2, "10.77.0.21 n12": 0} {
+		require.Equal(t, want, nodeNamedBy(output, scope), output)
+	}
 }

@@ -90,9 +90,9 @@ func (s *system) leaderKnownTo(ctx context.Context, id uint64) uint64 {
 // hostPattern matches an IPv4 address, or a word.
 var hostPattern = regexp.MustCompile(`[0-9]+(\.[0-9]+){3}|[A-Za-z0-9]+`)
 
-// nodeNamedBy returns the node whose ID is the whole output, or else the first node whose address is
-// in the output, or else 0. A host is known by its name or its IP address, and any other node by the
-// number of a port.
+// nodeNamedBy returns the node whose ID is the whole output, or else the first node whose address
+// is in the output, or else 0. A host is known by its name or its IP address, and any other node by
+// the number of a port.
 func nodeNamedBy(output string, scope *template.Scope) uint64 {
 	if id, err := strconv.Atoi(strings.TrimSpace(output)); err == nil && id >= 1 && id <= len(scope.Nodes) {
 		return uint64(id)

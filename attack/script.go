@@ -37,8 +37,9 @@ func (t Test) Save(file string) error {
 		Here   string        `yaml:"here"`
 		Seed   uint64        `yaml:"seed"`
 		For    time.Duration `yaml:"for"`
+		First  *bool         `yaml:"crash-first-start,omitempty"`
 		Script []Step        `yaml:"script"`
-	}{t.Name, here, t.Seed, t.For, t.Script})
+	}{t.Name, here, t.Seed, t.For, t.CrashFirstStart, t.Script})
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (t Test) Save(file string) error {
 	}
 	var kept []*yaml.Node
 	for pair := range slices.Chunk(settings.Content, 2) {
-		if !slices.Contains([]string{"name", "here", "seed", "for", "script", "faults"}, pair[0].Value) {
+		if !slices.Contains([]string{"name", "here", "seed", "for", "crash-first-start", "script", "faults"}, pair[0].Value) {
 			kept = append(kept, pair...)
 		}
 	}
@@ -72,6 +73,9 @@ func inlineAliases(n *yaml.Node) {
 
 // withScript returns the test with a script in place of its faults.
 func (t Test) withScript(script []Step, lasting time.Duration) Test {
+	if t.firstStartObstacle() == "" {
+		t.CrashFirstStart = new(true) // A script would otherwise leave it out.
+	}
 	t.Faults, t.Script, t.For = nil, script, max(time.Second, lasting.Round(time.Second/10))
 	return t
 }

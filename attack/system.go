@@ -32,10 +32,15 @@ var exitHints = map[string]string{
 type system struct {
 	*cluster.Cluster
 	test    *Test
+	kind    cluster.Network
 	network nemesis.Network
 	// scope has the addresses at which clients reach the nodes.
 	scope     *template.Scope
 	clientLog *process.Log
+	// launched is set once the nodes have been initialized and started.
+	launched bool
+	// firstCrashes counts the crashes in the first start.
+	firstCrashes int
 }
 
 func newSystem(t *Test, network cluster.Network, dir string, events *course.Course) (*system, error) {
@@ -57,7 +62,7 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	if err != nil {
 		return nil, err
 	}
-	s := &system{Cluster: c, test: t, network: c, scope: t.scope(c.Layout(), false)}
+	s := &system{Cluster: c, test: t, kind: network, network: c, scope: t.scope(c.Layout(), false)}
 	if t.Bandwidth != "" {
 		s.network = nemesis.Limit(c, t.Nodes, t.Bandwidth)
 	}
@@ -81,10 +86,11 @@ func (t *Test) losesPower() bool {
 // that cannot follow them, kills come at random times.
 func (t *Test) diskOptions() *disk.Options {
 	required := t.losesPower() || t.lists(nemesis.SlowSync) || t.lists(nemesis.HangSync)
-	if !required && (!t.lists(nemesis.Kill) || cluster.CheckPower() != nil) {
+	wanted := t.lists(nemesis.Kill) || t.firstStartObstacle() == ""
+	if !required && (!wanted || cluster.CheckPower() != nil) {
 		return nil
 	}
-	return &disk.Options{Filesystem: disk.Filesystem(t.Filesystem), Seed: t.Seed, PointsOnly: !t.losesPower()}
+	return &disk.Options{Filesystem: disk.Filesystem(t.Filesystem), WriteBack: t.WriteBack, Seed: t.Seed, PointsOnly: !t.losesPower()}
 }
 
 // scope returns the values of the placeholders. If direct is set, all addresses bypass the proxies.
@@ -144,14 +150,26 @@ func expandCommands(scope *template.Scope, id int, setting string, templates []s
 	return commands, nil
 }
 
-func (s *system) Begin(ctx context.Context, log func(string)) error {
+// launch initializes all nodes, and starts all but one, unless that has been done.
+func (s *system) launch(ctx context.Context, except uint64) error {
+	if s.launched {
+		return nil
+	}
+	s.launched = true
 	if err := s.Init(ctx); err != nil {
 		return err
 	}
-	for _, id := range s.Members() {
+	for _, id := range slices.DeleteFunc(s.Members(), func(id uint64) bool { return id == except }) {
 		if err := s.Start(ctx, id); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func (s *system) Begin(ctx context.Context, log func(string)) error {
+	if err := s.launch(ctx, 0); err != nil {
+		return err
 	}
 	commands, err := expandCommands(s.scope, 1, "setup", s.test.Setup)
 	for _, command := range commands {

@@ -71,6 +71,10 @@ type Test struct {
 	// Filesystem says what a power loss may leave: "ext4", which is the default, the stricter
 	// "posix", or the kinder "untorn".
 	Filesystem string `yaml:"filesystem"`
+	// WriteBack is the age at which unsynced changes survive a power loss, as they usually do on
+	// Linux after 30 s. Changes from before the workload count as that old. By default none survive
+	// for their age.
+	WriteBack time.Duration `yaml:"writeback"`
 
 	// Client connects the clients.
 	Client   driver.Driver    `yaml:"client"`
@@ -90,6 +94,9 @@ type Test struct {
 	Faults []Fault `yaml:"faults"`
 	// Script has faults that are injected once each, in order. It takes the place of Faults.
 	Script []Step `yaml:"script"`
+	// CrashFirstStart crashes a node again and again while it sets up its empty data directory. By
+	// default that is done if Faults has kills or power losses, unless WriteBack is set.
+	CrashFirstStart *bool `yaml:"crash-first-start"`
 	// Patience bounds each wait for a failover, a rejoin or a command. The default is 40 s.
 	Patience time.Duration `yaml:"patience"`
 	// Serial injects one fault at a time. By default, faults of different parts overlap.

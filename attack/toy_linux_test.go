@@ -44,6 +44,9 @@ func serve(address, bug string) error {
 	if bug == "keeps-data-elsewhere" {
 		s.name = "../sets"
 	}
+	if err := s.identify(); err != nil {
+		return err
+	}
 	if err := s.recover(); err != nil {
 		return err
 	}
@@ -74,6 +77,31 @@ func serve(address, bug string) error {
 		c.Close()
 	}
 	return err
+}
+
+// identify writes the file node-id in the first start, and checks it in each one.
+func (s *toy) identify() error {
+	const id, name = "0123456789", "node-id"
+	if s.bug != "never-syncs-its-id" && s.bug != "writes-its-id-in-place" {
+		return nil
+	}
+	if file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+		for i := range id {
+			// Each byte is another chance for a crash, however slow the machine is.
+			part := fmt.Sprintf("%s.%c", name, 'a'+i)
+			_, err = file.WriteString(id[i : i+1])
+			if err := errors.Join(err, os.WriteFile(part, nil, 0o600), os.Remove(part)); err != nil {
+				return err
+			}
+		}
+		if s.bug != "never-syncs-its-id" {
+			return file.Sync()
+		}
+	}
+	if stored, _ := os.ReadFile(name); string(stored) != id {
+		return fmt.Errorf("fatal: the node ID is damaged: %q", stored)
+	}
+	return nil
 }
 
 func (s *toy) recover() (err error) {

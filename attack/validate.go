@@ -64,7 +64,7 @@ func (t Test) Validate() error {
 	t = t.withDefaults()
 	for _, check := range []func() error{
 		t.validateSizes, t.validateCluster, t.validatePorts, t.validatePortRange, t.validateFilesystem,
-		t.validateTemplates, t.validatePortsAreUsed, t.validateClient, t.validateFaults, t.validateBandwidth, t.validateLoad,
+		t.validateTemplates, t.validateFirstStart, t.validatePortsAreUsed, t.validateClient, t.validateFaults, t.validateBandwidth, t.validateLoad,
 	} {
 		if err := check(); err != nil {
 			return t.source.locate(err)
@@ -83,6 +83,7 @@ func (t *Test) validateSizes() error {
 		engine.CheckRange("for", t.For, time.Millisecond, maxTime),
 		engine.CheckRange("quiet", t.Quiet, 0, maxTime),
 		engine.CheckRange("recovery", t.Recovery, 0, maxTime),
+		engine.CheckRange("writeback", t.WriteBack, 0, maxTime),
 		engine.CheckRange("ready", t.Ready, time.Millisecond, maxTime),
 		driver.Within(engine.CheckSize(t.Rate, t.For), "for"),
 	)
@@ -132,8 +133,8 @@ func proxyAdvice(port string) string {
 	return fmt.Sprintf("behind a proxy, a node must listen on {%[1]s.listen} and advertise {%[1]s.public}, and likewise for its other ports", port)
 }
 
-// validateTemplates expands all templates with made-up addresses.
-func (t *Test) validateTemplates() error {
+// madeUpScope returns values for the placeholders before there is a cluster.
+func (t *Test) madeUpScope() *template.Scope {
 	scope := &template.Scope{Here: "."}
 	for range t.Nodes {
 		node := template.Node{Dir: ".", Ports: map[string]template.Port{}}
@@ -146,6 +147,12 @@ func (t *Test) validateTemplates() error {
 		}
 		scope.Nodes = append(scope.Nodes, node)
 	}
+	return scope
+}
+
+// validateTemplates expands all templates with made-up addresses.
+func (t *Test) validateTemplates() error {
+	scope := t.madeUpScope()
 	plan := t.plan()
 	var client string
 	if program, ok := t.Client.(*exec.Driver); ok {

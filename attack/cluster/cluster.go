@@ -29,14 +29,14 @@ var errClosed = errors.New("the cluster is closed")
 
 // Cluster is a set of nodes. It is safe for concurrent use.
 type Cluster struct {
-	cfg     Config
-	nodes   []*node
+	cfg   Config
+	nodes []*node
 	// relay carries the connections of clients in this process or on the host, and with Proxy also
 	// those of the nodes. Otherwise packets connects the namespaces.
 	relay   *relay.Net
 	packets *netswitch.Switch
 	// guests counts the programs that have had the address of a client.
-	guests atomic.Uint64
+	guests  atomic.Uint64
 	janitor *process.Janitor
 	senders senders
 	// closing ends when Close is called, which interrupts the commands that still run.
@@ -80,6 +80,8 @@ type node struct {
 	// failed by then, diskFailed is set until the next power loss.
 	life                                     *life
 	wiped, corrupted, diskBroken, diskFailed bool
+	// hasServed is set once the node has served a client.
+	hasServed bool
 }
 
 // New creates the directories of the nodes and reserves their ports. It starts no node. An error

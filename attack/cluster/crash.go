@@ -18,9 +18,10 @@ type Crash struct {
 	At    time.Time
 	Node  uint64
 	Power bool
-	// Site and Undone are as in process.PowerLoss.
-	Site   string
-	Undone []string
+	// Site, Undone and TookOld are as in process.PowerLoss.
+	Site    string
+	Undone  []string
+	TookOld bool
 	// Copy is a directory with the node's data as the crash left it, or "". It may have been removed
 	// to make room for later copies.
 	Copy string
@@ -118,7 +119,7 @@ func (c *Cluster) LosePower(ctx context.Context, ids ...uint64) ([]process.Power
 		n := c.nodes[loss.Node-1]
 		_ = c.reclaimPorts(n) // The next start tries again, and reports a failure.
 		if loss.Killed || len(loss.Undone) > 0 {
-			c.record(n, Crash{At: at, Node: n.ID, Power: true, Site: loss.Site, Undone: loss.Undone})
+			c.record(n, Crash{At: at, Node: n.ID, Power: true, Site: loss.Site, Undone: loss.Undone, TookOld: loss.TookOld})
 		}
 		c.mu.Lock()
 		n.diskBroken, n.diskFailed = false, false
@@ -148,8 +149,8 @@ func (c *Cluster) record(n *node, crash Crash) {
 	c.crashes = append(c.crashes, crash)
 }
 
-// BreakDisk makes calls on a node's disk fail until RepairDisk. The node may then exit, until it
-// has lost power.
+// BreakDisk makes calls on a node's disk fail until RepairDisk. Once one has failed, the node
+// may exit, until it has lost power.
 func (c *Cluster) BreakDisk(id uint64, f disk.Failure, patience time.Duration) {
 	n := c.nodes[id-1]
 	c.mu.Lock()
@@ -161,9 +162,9 @@ func (c *Cluster) BreakDisk(id uint64, f disk.Failure, patience time.Duration) {
 // RepairDisk ends BreakDisk, and returns the number of calls that have failed.
 func (c *Cluster) RepairDisk(id uint64) int {
 	n := c.nodes[id-1]
-	failed := n.disk.Repair()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	failed := n.disk.Repair()
 	n.diskBroken, n.diskFailed = false, n.diskFailed || failed > 0 && n.diskBroken
 	return failed
 }

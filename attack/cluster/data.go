@@ -92,14 +92,8 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) (files int, err error) {
 		if c.lifeOf(n) != nil {
 			return errRunning
 		}
-		if n.disk != nil {
-			n.disk.Close() // It forgets the old files, and remains usable.
-		}
 		files = len(n.dataFiles())
-		if err := removeTree(n.Dir); err != nil {
-			return err
-		}
-		if err := os.Mkdir(n.Dir, dataMode); err != nil {
+		if err := n.emptyData(); err != nil {
 			return err
 		}
 		c.markDamaged(n, false)
@@ -107,6 +101,16 @@ func (c *Cluster) Wipe(ctx context.Context, id uint64) (files int, err error) {
 		return c.initialize(ctx, n)
 	})
 	return files, err
+}
+
+func (n *node) emptyData() error {
+	if n.disk != nil {
+		n.disk.Close() // It forgets the old files, and remains usable.
+	}
+	if err := removeTree(n.Dir); err != nil {
+		return err
+	}
+	return os.Mkdir(n.Dir, dataMode)
 }
 
 // dataFiles returns the relative paths of a node's regular files in lexical order, apart from

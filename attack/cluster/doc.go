@@ -26,7 +26,8 @@
 // The switch carries only IPv4, and the relay only TCP. A connection through the relay to a node
 // that runs but does not listen is accepted and then reset; only Dial reports the refusal. With
 // Proxy, a connection that its sender has already closed when the relay looks it up counts as a
-// client's, and so passes a partition. Also with Proxy, nodes share the host's /dev/shm and System V
-// IPC, where a killed server may leave objects. Files that a server writes outside its directory are
-// never removed, except that in a namespace each node has its own TMPDIR for the length of the run.
+// client's, and so passes a partition. Also with Proxy, nodes share the host's /dev/shm and System
+// V IPC, where a killed server may leave objects. Files that a server writes outside its directory
+// are never removed, except that in a namespace each node has its own TMPDIR for the length of the
+// run.
 package cluster

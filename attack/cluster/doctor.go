@@ -107,7 +107,8 @@ func namespaces() Capability {
 	return namespaceCapability("network: namespace (partition, delay)", trySharedLoopback, needs)
 }
 
-// namespaceCapability describes a network of namespaces. needs is the fix if only tryInterface fails.
+// namespaceCapability describes a network of namespaces. needs is the fix if only tryInterface
+// fails.
 func namespaceCapability(name string, tryInterface func() error, needs string) Capability {
 	const fallback = "set `network: proxy`, where a node listens at {PORT.listen} and advertises {PORT.public}."
 	if err := sandbox.CheckIsolation(); err != nil {

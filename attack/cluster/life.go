@@ -28,7 +28,7 @@ type life struct {
 	// doom names the fault that is killing the node. It and serving are guarded by Cluster.mu.
 	doom    string
 	serving bool
-	// restarted is set unless this is the node's first life.
+	// restarted is set if the node has served in an earlier life.
 	restarted bool
 	// over is closed when the end has been recorded.
 	over chan struct{}
@@ -97,7 +97,7 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n.life = l
-	if l.restarted = n.starts > 1; l.restarted {
+	if l.restarted = n.hasServed; l.restarted {
 		c.restarts++
 	}
 	c.relay.SetDown(n.ID, false)
@@ -118,7 +118,7 @@ func (c *Cluster) Replace(id uint64, commands []string) error {
 func (c *Cluster) watch(n *node, l *life, start int) {
 	defer close(l.over)
 	<-l.group.Done()
-	output := n.log.Tail()
+	output, fatal := n.log.Tail(), n.log.FatalLine(l.began)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A node may exit by itself just before it would have been killed.
@@ -128,7 +128,7 @@ func (c *Cluster) watch(n *node, l *life, start int) {
 	how := l.doom
 	if how == "" {
 		how = "it ended: " + l.group.Status()
-		exit := process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, At: time.Now(), Excuse: n.excuse()}
+		exit := process.Exit{Node: n.ID, Status: l.group.Status(), Output: output, Fatal: fatal, At: time.Now(), Excuse: n.excuse()}
 		if c.expects(exit) {
 			exit.Excuse = process.Expected
 			go c.supervise(n, start)
@@ -143,7 +143,7 @@ func (c *Cluster) watch(n *node, l *life, start int) {
 // excuse returns the fault that may make a node exit now. It requires Cluster.mu.
 func (n *node) excuse() process.Excuse {
 	switch {
-	case n.diskBroken || n.diskFailed:
+	case n.diskBroken && n.disk.Failed() || n.diskFailed:
 		return process.DiskError
 	case n.wiped || n.corrupted && !n.life.serving:
 		return process.Damaged
@@ -160,8 +160,9 @@ func (c *Cluster) Served(id uint64, began time.Time) {
 	c.mu.Lock()
 	l := n.life
 	first := l != nil && !l.serving && l.reached.Load() && began.After(l.began)
+	firstEver := first && !n.hasServed
 	if first {
-		l.serving, n.wiped = true, false
+		l.serving, n.wiped, n.hasServed = true, false, true
 	}
 	if first && l.restarted {
 		c.rejoins++
@@ -169,6 +170,12 @@ func (c *Cluster) Served(id uint64, began time.Time) {
 	c.mu.Unlock()
 	if first && n.disk != nil {
 		n.disk.Serving()
+	}
+	if firstEver && n.disk != nil {
+		// A run is short, so its cluster counts as having been set up long before.
+		for _, each := range c.nodes {
+			each.disk.Age()
+		}
 	}
 }
 

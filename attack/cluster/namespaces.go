@@ -13,8 +13,8 @@ import (
 
 // This file connects the namespaces of the networks Hosts and Namespaces to the switch.
 
-// With Namespaces, the nodes divide these source ports among them. Linux accepts no routing rule for
-// the port 65535.
+// With Namespaces, the nodes divide these source ports among them. Linux accepts no routing rule
+// for the port 65535.
 const firstEphemeral, lastEphemeral = 32768, 65534
 
 // clientHostname is the host name of commands and of the programs of clients.
@@ -22,7 +22,9 @@ const clientHostname = "client"
 
 func hostname(id uint64) string { return fmt.Sprint("n", id) }
 
-func prefixOf(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, netswitch.Subnet.Bits()) }
+func prefixOf(address netip.Addr) netip.Prefix {
+	return netip.PrefixFrom(address, netswitch.Subnet.Bits())
+}
 
 func (c *Cluster) hostsFile() string { return filepath.Join(c.cfg.Dir, "hosts") }
 

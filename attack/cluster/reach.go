@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/attack/relay"
 )
 
-// Silent returns the nodes that have neither sent data to another node nor received any. It requires
-// CheckLinks.
+// Silent returns the nodes that have neither sent data to another node nor received any. It
+// requires CheckLinks.
 func (c *Cluster) Silent() []uint64 {
 	return slices.DeleteFunc(c.Members(), func(id uint64) bool {
 		return slices.ContainsFunc(c.Members(), func(other uint64) bool {
@@ -27,21 +27,30 @@ func (c *Cluster) Silent() []uint64 {
 // nodes cannot reach. It returns none if the network is Proxy.
 func (c *Cluster) Unreachable(id uint64) (ports []uint16) {
 	n := c.nodes[id-1]
-	l := c.lifeOf(n)
-	if l == nil || l.network == nil {
+	if c.cfg.Network == Proxy {
 		return nil
 	}
-	for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", l.group.PID(), table)) // The node may have just exited.
-		for _, address := range listeners(string(text)) {
-			reachable := slices.Contains(n.numbers, address.Port()) || c.cfg.Network == Hosts && !address.Addr().IsLoopback()
-			if !reachable {
-				ports = append(ports, address.Port())
-			}
+	for _, address := range c.listenersOf(n) {
+		reachable := slices.Contains(n.numbers, address.Port()) || c.cfg.Network == Hosts && !address.Addr().IsLoopback()
+		if !reachable {
+			ports = append(ports, address.Port())
 		}
 	}
 	slices.Sort(ports)
 	return slices.Compact(ports)
+}
+
+// listenersOf returns the addresses at which somebody listens in the network namespace of a node.
+func (c *Cluster) listenersOf(n *node) (addresses []netip.AddrPort) {
+	l := c.lifeOf(n)
+	if l == nil {
+		return nil
+	}
+	for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", l.group.PID(), table)) // The node may have just exited.
+		addresses = append(addresses, listeners(string(text))...)
+	}
+	return addresses
 }
 
 // listeners returns the local addresses of the sockets without a peer in a table such as

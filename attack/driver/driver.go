@@ -41,6 +41,15 @@ type LeaderFinder interface {
 	IsLeader(ctx context.Context, env Env) (bool, error)
 }
 
+// Spoiler is a Client that can send a write in a form that every correct server refuses, such as a
+// transaction that is rolled back. The run checks that such a write has no effect.
+type Spoiler interface {
+	// CanSpoil reports whether Spoil works for Write, Insert, Add, Enqueue, Txn or Release.
+	CanSpoil(kind Kind) bool
+	// Spoil returns a FailedError if the server has refused the write, and nil if it has accepted it.
+	Spoil(ctx context.Context, op Op) error
+}
+
 // Pauser is a Client that runs in a process of its own. Other clients are paused by holding back
 // the traffic of their connections.
 type Pauser interface {

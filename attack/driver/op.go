@@ -23,6 +23,12 @@ const (
 	// Count returns the value of a counter in Result.Count.
 	Count Kind = "count"
 
+	// Enqueue adds Op.Value to the end of a queue.
+	Enqueue Kind = "enqueue"
+	// Dequeue removes the first value of a queue. It returns that value in Result.Value and sets
+	// Result.Found, unless the queue is empty. It does not wait for a value.
+	Dequeue Kind = "dequeue"
+
 	// Txn executes Op.Steps as one transaction, and returns them in Result.Steps with the results
 	// of their reads.
 	Txn Kind = "txn"
@@ -37,7 +43,7 @@ const (
 // Op is an operation that a workload asks a Client to perform.
 type Op struct {
 	Kind Kind
-	// Key names the register, set, counter or lock. It consists of ASCII letters, digits and
+	// Key names the register, set, counter, queue or lock. It consists of ASCII letters, digits and
 	// hyphens. A transaction has its keys in Steps.
 	Key string
 	// Value and From are decimal integers. A workload never writes the same value twice.
@@ -91,6 +97,8 @@ type Result struct {
 	// Node is the ID of the node that has answered, or 0 for the client's own node. A client that
 	// follows redirects sets it, even together with an error.
 	Node int
-	// Shard tells apart the groups of nodes that fail over independently, if there are several.
+	// Shard is ignored.
+	//
+	// Deprecated: A run follows the failovers of each key by Node.
 	Shard int
 }

@@ -10,7 +10,7 @@ import (
 
 // Kinds returns the kinds of operations that this package defines.
 func Kinds() []Kind {
-	return []Kind{Read, Write, CAS, Insert, Members, Add, Count, Txn, Acquire, Release}
+	return []Kind{Read, Write, CAS, Insert, Members, Add, Count, Enqueue, Dequeue, Txn, Acquire, Release}
 }
 
 // CheckPort returns a *SettingError for the setting port, unless it is empty or among ports.

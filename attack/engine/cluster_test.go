@@ -29,7 +29,13 @@ type trio struct {
 	// forgetful makes a failover lose the last insert. With redirects, clients find the primary;
 	// without, followers refuse them.
 	forgetful, redirects bool
-	digest               func(id uint64) (string, error)
+	// digest gets a text that changes with the data.
+	digest func(id uint64, data string) (string, error)
+	// serve, if it is not nil, takes the place of do.
+	serve  func(home uint64, op driver.Op) (driver.Result, error)
+	leader func(context.Context, []uint64) (uint64, error)
+	reach  Reach
+	keys   int
 
 	mu      sync.Mutex
 	primary uint64
@@ -51,7 +57,7 @@ func (c *trio) Begin(context.Context, func(string)) error {
 	return nil
 }
 
-func (c *trio) Target() nemesis.Target { return nemesis.Target{Nodes: c} }
+func (c *trio) Target() nemesis.Target { return nemesis.Target{Nodes: c, Leader: c.leader} }
 func (c *trio) Env(client int) driver.Env {
 	return driver.Env{Node: driver.Node{ID: 1 + (client-1)%3}}
 }
@@ -62,6 +68,7 @@ func (c *trio) Observed() verdict.Case                                          
 func (c *trio) Close(bool) error                                                { return nil }
 func (c *trio) Visited(uint64) bool                                             { return true }
 func (c *trio) DescribeCrashes([]int, time.Time, time.Time, time.Time) []string { return nil }
+func (c *trio) Reach() Reach                                                    { return c.reach }
 func (c *trio) Coverage(int) Coverage                                           { return Coverage{} }
 
 func (c *trio) Members() []uint64 { return []uint64{1, 2, 3} }
@@ -124,6 +131,9 @@ func (c *trio) do(home uint64, op driver.Op) (res driver.Result, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.elect()
+	if c.serve != nil {
+		return c.serve(home, op)
+	}
 	if c.redirects {
 		res.Node = int(c.primary)
 	}
@@ -132,12 +142,18 @@ func (c *trio) do(home uint64, op driver.Op) (res driver.Result, err error) {
 		err = driver.Unsent(errors.New("connection refused"))
 	case home != c.primary && !c.redirects:
 		err = driver.Failed(errors.New("not the leader"), "followers refuse")
-	case op.Kind == driver.Insert:
-		c.sets[op.Key], c.lastKey = append(c.sets[op.Key], op.Value), op.Key
 	default:
-		res.Values = slices.Clone(c.sets[op.Key])
+		res.Values = c.apply(op)
 	}
 	return res, err
+}
+
+func (c *trio) apply(op driver.Op) (values []string) {
+	if op.Kind == driver.Insert {
+		c.sets[op.Key], c.lastKey = append(c.sets[op.Key], op.Value), op.Key
+		return nil
+	}
+	return slices.Clone(c.sets[op.Key])
 }
 
 // attack runs a plan for 30 s of virtual time.
@@ -145,11 +161,11 @@ func (c *trio) attack(t *testing.T, p nemesis.Plan) (res *Result, text string) {
 	p.Nodes, p.Tolerates, p.For, p.Seed, p.Reactive = 3, 1, 30*time.Second, 1, true
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w, err := workload.New(workload.Options{Name: "set", Expect: "durable"})
+		w, err := workload.New(workload.Options{Name: "set", Expect: "durable", Keys: c.keys})
 		require.NoError(t, err)
 		cfg := Config{
 			Dir: dir, System: c, Workload: w, Faults: p, Course: course.New(), Clients: 6, Rate: 50,
-			Timeout: time.Second, Ready: time.Minute, Settle: workload.DefaultSettle, Convergence: DefaultConvergence,
+			Timeout: time.Second, Ready: time.Minute, Settle: workload.CatchUp, Convergence: workload.CatchUp, StaleReads: true,
 			Driver: driver.Func(func(_ context.Context, env driver.Env) (driver.Client, error) {
 				return driver.ClientFunc(func(_ context.Context, op driver.Op) (driver.Result, error) { return c.do(uint64(env.Node.ID), op) }), nil
 			}),
@@ -160,7 +176,9 @@ func (c *trio) attack(t *testing.T, p nemesis.Plan) (res *Result, text string) {
 		}
 		if c.digest != nil {
 			cfg.Digest = func(_ context.Context, id uint64) (shard, digest string, err error) {
-				digest, err = c.digest(id)
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				digest, err = c.digest(id, fmt.Sprint(len(c.sets[c.lastKey])))
 				return "", digest, err
 			}
 		}
@@ -178,7 +196,7 @@ func TestAFaultLastsUntilASlowFailover(t *testing.T) {
 		for _, forgetful := range []bool{false, true} {
 			c := &trio{failover: 35 * time.Second, redirects: redirects, forgetful: forgetful}
 			res, text := c.attack(t, faults(nemesis.Fault{Kind: nemesis.Pause}, nemesis.Fault{Kind: nemesis.Kill}))
-			require.Contains(t, text, "{failovers 2; the slowest that a fault waited for took 35.")
+			require.Contains(t, text, "{failovers 2, seen as keys whose writes another node took over; the longest wait until other nodes served all keys took 35.")
 			if !forgetful {
 				require.Equal(t, verdict.Pass, res.Verdict.Outcome, text)
 				continue
@@ -202,6 +220,9 @@ func TestARunWithoutAFailoverSaysWhatToChange(t *testing.T) {
 		for required, want := range map[bool]verdict.Outcome{false: verdict.Pass, true: verdict.Vacuous} {
 			p := faults(fault)
 			p.RequireFailover = required
+			if fault.For == 0 {
+				want = verdict.Vacuous // NEMESIS-7
+			}
 			res, text := (&trio{failover: time.Hour, redirects: true}).attack(t, p)
 			require.Equal(t, want, res.Verdict.Outcome, text)
 			require.Contains(t, text, advice)
@@ -231,34 +252,179 @@ func TestTheStepsOfAScriptOverlapAndWait(t *testing.T) {
 	require.Equal(t, []string{"pause 1", "kill 3", "start 3", "resume 1", "kill 2", "start 2"}, c.calls)
 }
 
-// RUNNER-2
+// RUNNER-2, RUNNER-7
 func TestReplicasAreComparedAtTheEnd(t *testing.T) {
 	var asked time.Time
+	var frozen string
 	for _, c := range []struct {
-		third func() (string, error)
+		third func(data string) (string, error)
 		want  verdict.Outcome
 		says  string
 	}{
-		{func() (string, error) { return "same", nil }, verdict.Pass, "the data of 3 nodes agrees"},
-		{func() (string, error) { return "other", nil }, verdict.Violated, "node 2: same\n  node 3: other"},
-		{func() (string, error) { return time.Now().String(), nil }, verdict.Unknown, "keeps changing"},
-		{func() (string, error) { return "", errors.New("syncing") }, verdict.Unknown, "node 3: syncing"},
-		{func() (string, error) { return "", errors.ErrUnsupported }, verdict.Pass, ""},
-		{func() (string, error) {
+		{func(data string) (string, error) { return data, nil }, verdict.Pass, "the data of 3 nodes agrees"},
+		{func(string) (string, error) { return "other", nil }, verdict.Violated, "\n  node 3: other"},
+		{func(string) (string, error) { return time.Now().String(), nil }, verdict.Unknown, "keeps changing"},
+		{func(string) (string, error) { return "", errors.New("syncing") }, verdict.Unknown, "node 3: syncing"},
+		{func(string) (string, error) { return "", errors.ErrUnsupported }, verdict.Pass, ""},
+		{func(data string) (string, error) {
 			if asked.IsZero() {
 				asked = time.Now()
 			}
-			return map[bool]string{true: "behind", false: "same"}[time.Since(asked) < 20*time.Second], nil
+			return map[bool]string{true: "behind", false: data}[time.Since(asked) < 20*time.Second], nil
 		}, verdict.Pass, "agrees"},
-	} {
-		digest := func(id uint64) (string, error) {
-			if id == 3 {
-				return c.third()
+		{func(data string) (string, error) {
+			if frozen == "" {
+				frozen = data
 			}
-			return "same", nil
+			return frozen, nil
+		}, verdict.Violated, "the replicas differ"},
+	} {
+		digest := func(id uint64, data string) (string, error) {
+			if id == 3 {
+				return c.third(data)
+			}
+			return data, nil
 		}
 		res, text := (&trio{digest: digest}).attack(t, nemesis.Plan{})
 		require.Equal(t, c.want, res.Verdict.Outcome, text)
 		require.Contains(t, text, c.says)
+	}
+}
+
+// RUNNER-7
+func TestADigestThatIgnoresTheDataShowsNeitherAgreementNorDifference(t *testing.T) {
+	for _, digest := range []func(uint64, string) (string, error){
+		func(uint64, string) (string, error) { return "ERR not allowed", nil },
+		func(id uint64, _ string) (string, error) { return fmt.Sprint("cannot connect to node ", id), nil },
+	} {
+		res, text := (&trio{digest: digest}).attack(t, nemesis.Plan{})
+		require.Equal(t, verdict.Vacuous, res.Verdict.Outcome, text)
+		require.Contains(t, text, "further writes changed no node's digest")
+	}
+}
+
+// shardedTrio returns a cluster in which each node is the primary of a third of the keys, until it
+// has been away for the time failover. Writes that it cannot serve have an unknown outcome, so the
+// workload soon replaces their keys.
+func shardedTrio(failover time.Duration) (c *trio, failovers *int) {
+	c, failovers = &trio{keys: 3}, new(int)
+	primaries := []uint64{1, 2, 3}
+	c.serve = func(home uint64, op driver.Op) (driver.Result, error) {
+		for node, since := range c.away {
+			if !since.IsZero() && time.Since(since) >= failover && slices.Contains(primaries, node) {
+				*failovers++
+				for shard := range primaries {
+					if primaries[shard] == node {
+						primaries[shard] = node%3 + 1
+					}
+				}
+			}
+		}
+		primary := primaries[op.Key[len(op.Key)-1]%3]
+		if !c.available(home) || !c.available(primary) {
+			return driver.Result{}, errors.New("timeout")
+		}
+		return driver.Result{Node: int(primary), Values: c.apply(op)}, nil
+	}
+	return c, failovers
+}
+
+// NEMESIS-6, NEMESIS-7
+func TestAFaultOnAShardLastsUntilItsKeysAreServedAgain(t *testing.T) {
+	c, failovers := shardedTrio(20 * time.Second)
+	res, text := c.attack(t, faults(nemesis.Fault{Kind: nemesis.Pause}))
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, text)
+	require.Positive(t, *failovers)
+	require.EqualValues(t, *failovers, res.Verdict.Evidence.Count(nemesis.CounterFailovers))
+
+	c, _ = shardedTrio(time.Hour)
+	res, text = c.attack(t, faults(nemesis.Fault{Kind: nemesis.Pause}))
+	require.Equal(t, verdict.Vacuous, res.Verdict.Outcome, text)
+	require.Contains(t, text, "{failovers none, since no other node acknowledged a write of s")
+}
+
+func TestAFailingLeaderCommandDoesNotSpendTheWaitOnAFollower(t *testing.T) {
+	c := &trio{failover: 20 * time.Second, redirects: true, forgetful: true}
+	var asked time.Time
+	c.leader = func(context.Context, []uint64) (uint64, error) {
+		if asked.IsZero() {
+			asked = time.Now()
+		} else if time.Since(asked) < 15*time.Second {
+			return 0, nil
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.primary, nil
+	}
+	p := faults(nemesis.Fault{Kind: nemesis.Pause})
+	p.HasLeader, p.RequireFailover = true, true
+	res, text := c.attack(t, p)
+	require.Equal(t, "pause 1", c.calls[0])
+	require.Equal(t, verdict.Violated, res.Verdict.Outcome, text)
+}
+
+// RUNNER-6
+func TestASlowStartExcusesNoBrokenNode(t *testing.T) {
+	for _, c := range []struct {
+		slowNodes []uint64
+		slowFor   time.Duration
+		refusal   string
+	}{
+		{[]uint64{3}, 7 * time.Second, "the index is corrupt"},
+		{[]uint64{3}, 7 * time.Second, "starting"},
+		{[]uint64{1, 3}, 7 * time.Second, "starting"},
+		{[]uint64{1, 3}, 25 * time.Second, "starting"},
+	} {
+		cluster := &trio{}
+		var began time.Time
+		cluster.serve = func(home uint64, op driver.Op) (driver.Result, error) {
+			if began.IsZero() {
+				began = time.Now()
+			}
+			switch {
+			case slices.Contains(c.slowNodes, home) && time.Since(began) < c.slowFor:
+				return driver.Result{}, driver.Failed(errors.New("starting"), "503")
+			case home == 2 && slices.Contains(cluster.calls, "kill 2"):
+				return driver.Result{}, driver.Failed(errors.New(c.refusal), "503")
+			}
+			return driver.Result{Values: cluster.apply(op)}, nil
+		}
+		kill := nemesis.ScriptStep{Fault: nemesis.Fault{Kind: nemesis.Kill, Nodes: "2", For: time.Second}, At: 10 * time.Second}
+		res, text := cluster.attack(t, nemesis.Plan{}.Scripted([]nemesis.ScriptStep{kill}))
+		require.Equal(t, verdict.Unknown, res.Verdict.Outcome, text)
+		require.Contains(t, text, "node 2 did not")
+	}
+}
+
+// RUNNER-6
+func TestOnlyTheRefusalOfAFollowerExcusesAFormerLeader(t *testing.T) {
+	for broken, want := range map[bool]verdict.Outcome{false: verdict.Pass, true: verdict.Unknown} {
+		c := &trio{failover: time.Second}
+		c.serve = func(home uint64, op driver.Op) (driver.Result, error) {
+			switch {
+			case !c.available(home):
+				return driver.Result{}, driver.Unsent(errors.New("connection refused"))
+			case broken && home == 1 && len(c.calls) > 0:
+				return driver.Result{}, driver.Failed(errors.New("the index is corrupt"), "503")
+			case home != c.primary:
+				return driver.Result{}, driver.Failed(fmt.Errorf("ask 10.0.0.%d:80 for %s", c.primary, op.Key), "503")
+			}
+			return driver.Result{Values: c.apply(op)}, nil
+		}
+		kill := nemesis.ScriptStep{Fault: nemesis.Fault{Kind: nemesis.Kill, Nodes: "1", For: 3 * time.Second}}
+		res, text := c.attack(t, nemesis.Plan{}.Scripted([]nemesis.ScriptStep{kill}))
+		require.Equal(t, want, res.Verdict.Outcome, text)
+		require.Equal(t, !broken, strings.Contains(text, "nodes 1, 3 gave no final read"), text)
+	}
+}
+
+// RUNNER-8
+func TestAClusterThatWasKeptApartIsNotBlamed(t *testing.T) {
+	for apart, want := range map[bool]verdict.Outcome{false: verdict.Violated, true: verdict.Unknown} {
+		c := &trio{failover: time.Second, redirects: true, forgetful: true, reach: Reach{Gaps: "port 4369 is closed", KeptApart: apart}}
+		res, text := c.attack(t, faults(nemesis.Fault{Kind: nemesis.Pause}))
+		require.Equal(t, want, res.Verdict.Outcome, text)
+		require.Contains(t, text, "port 4369 is closed")
+		require.Contains(t, text, "were lost")
 	}
 }

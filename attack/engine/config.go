@@ -53,6 +53,24 @@ type Servers interface {
 	OutputBetween(id uint64, from, to time.Time) string
 	// Coverage says what the run has tested, given the number of acknowledged writes.
 	Coverage(writes int) Coverage
+	// Reach says what the nodes could not reach of each other. It needs the nodes running.
+	Reach() Reach
+}
+
+// Reach describes the gaps in the network between the nodes.
+type Reach struct {
+	// Gaps names the nodes without traffic and the ports that no other node can reach, or is "".
+	Gaps string
+	// KeptApart is set if there are both.
+	KeptApart bool
+}
+
+// FirstStart crashes a node while it sets up its empty data directory.
+type FirstStart interface {
+	// CrashFirstStart starts the nodes, ahead of System.Begin, and reports whether one has crashed.
+	CrashFirstStart(ctx context.Context, log func(line string)) (crashed bool, err error)
+	// StartOver ends the nodes and removes their data, so that System.Begin starts a new cluster.
+	StartOver() error
 }
 
 // Coverage is what a run has tested, and what it has not.
@@ -75,6 +93,8 @@ type Config struct {
 	Workload workload.Workload
 	// Faults also has the size of the cluster, the duration of the workload and the seed.
 	Faults nemesis.Plan
+	// FirstStart, if it is not nil, is called before the System begins.
+	FirstStart FirstStart
 	// Course is where the System records what happens to its nodes.
 	Course *course.Course
 	// Clients is the number of clients, and Rate the mean number of steps per second of all clients
@@ -95,6 +115,9 @@ type Config struct {
 	// long replicas may differ without changing.
 	Digest      func(ctx context.Context, id uint64) (shard, digest string, err error)
 	Convergence time.Duration
+	// StaleReads is set if the workload allows stale reads. The final reads then wait for the
+	// replicas.
+	StaleReads bool
 	// SaveScript, if it is not nil, saves the faults that were injected in the given time.
 	SaveScript func(script []nemesis.ScriptStep, lasted time.Duration) error
 	// ExitHints has the likely cause for each status with which a node exits before it serves.

@@ -14,5 +14,12 @@
 //	RUNNER-3  If the cluster does not start, a fault cannot be carried out, or a driver reports a
 //	          FatalError, Run returns an error and no verdict.
 //	RUNNER-4  When Run returns, the System and all clients are closed.
-//	RUNNER-5  A node that exits by itself is a violation, unless it has a process.Excuse.
+//	RUNNER-5  A node that exits by itself is a violation, unless it has a process.Excuse, which
+//	          the verdict then names.
+//	RUNNER-6  A refusal counts as a follower's only if a node gave it before the first fault, while
+//	          another node served. It does not excuse a node that has served, if several nodes were
+//	          seen to serve side by side.
+//	RUNNER-7  Digests are evidence only after a write was seen to change one of them.
+//	RUNNER-8  If the test's network has kept the nodes apart, the verdict is unknown, unless a node
+//	          has exited by itself.
 package engine

@@ -244,6 +244,7 @@ func (s servers) Serving() []uint64                                 { return s.R
 func (servers) Visited(uint64) bool                                 { return true }
 func (servers) OutputBetween(uint64, time.Time, time.Time) string   { return "" }
 func (servers) DescribeCrashes(_ []int, _, _, _ time.Time) []string { return []string{"The crash."} }
+func (servers) Reach() Reach                                        { return Reach{} }
 func (servers) Coverage(int) Coverage                               { return Coverage{} }
 
 // RUNNER-2
@@ -267,6 +268,18 @@ func TestServersMustAcceptAWriteAfterTheFaults(t *testing.T) {
 	require.Regexp(t, "node 1 did not accept a write .*read-only", res.Details()[0])
 }
 
+func TestARunEndsWhenAllNodesHaveDied(t *testing.T) {
+	m := &memory{real: true}
+	m.reply = after(20, func() error {
+		m.up, m.exits = false, []process.Exit{{Node: 1, Status: "exit status 2", Fatal: "panic: index", Output: "goroutine 1"}}
+		return nil
+	})
+	res, err := attack(t, m, 0, kill)
+	require.NoError(t, err)
+	require.Less(t, res.Took, 3*time.Second)
+	require.Contains(t, res.Details(), "node 1 exited by itself (exit status 2)\nThe line that looks fatal: panic: index\nThe crash.\nThe node's last output:\n  goroutine 1")
+}
+
 func TestAViolationNamesItsCrash(t *testing.T) {
 	res, err := attack(t, &memory{real: true, forgetful: true}, 0, kill)
 	require.NoError(t, err)
@@ -279,7 +292,7 @@ func TestAnOperationIsPendingWhileItsDriverWorksAndFailsOnlyIfTheDriverSaysSo(t 
 	for want, err := range map[history.Outcome]error{
 		history.OK: nil, history.Unknown: broken, history.Failed: fmt.Errorf("wrapped: %w", driver.Failed(broken, "a rule")),
 	} {
-		r := &run{Config: Config{Timeout: time.Minute}, pauses: newPauses()}
+		r := newRun(Config{Timeout: time.Minute})
 		s := newSession(r, 1, 1)
 		s.client = driver.ClientFunc(func(context.Context, driver.Op) (driver.Result, error) {
 			require.Len(t, r.recorder.entries, 1)

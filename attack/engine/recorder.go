@@ -23,13 +23,13 @@ type recorder struct {
 	completed [history.Unknown + 1]int
 }
 
-func (r *recorder) invoke(s *session, op driver.Op) (id int) {
+func (r *recorder) invoke(s *session, op driver.Op, invalid bool) (id int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.events++
 	id = len(r.entries) + 1
 	r.entries = append(r.entries, workload.Entry{
-		ID: id, Client: s.number, Node: s.node, Op: op, Outcome: history.Unknown, Final: s.final, Healed: s.healed,
+		ID: id, Client: s.number, Node: s.node, Op: op, Invalid: invalid, Outcome: history.Unknown, Final: s.final, Healed: s.healed,
 		Call: r.events, Return: history.Never, CallTime: time.Now().UnixNano(),
 	})
 	return id

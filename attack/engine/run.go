@@ -1,17 +1,14 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/nemesis"
-	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/report"
@@ -31,20 +28,26 @@ type run struct {
 	// servers is the System, or nil if that does not implement Servers.
 	servers Servers
 	nodes   nemesis.Nodes
-	traffic
-	recorder recorder
-	journal  *journal
-	pauses   *pauses
-	sessions []*session
+	*traffic
+	followers *followers
+	replicas  replicas
+	recorder  recorder
+	journal   *journal
+	pauses    *pauses
+	sessions  []*session
 	// abort ends the run with an error (RUNNER-3).
 	abort context.CancelCauseFunc
 	// found has the findings of everything but the workload's check.
 	found verdict.Case
 	began time.Time
-	// followersRefuse is set if only the leader serves clients.
-	followersRefuse bool
-	// excused counts the clients whose node is such a follower, or has refused to run with damaged
-	// data.
+	// moments has the times of the violations in found that have one, by their messages.
+	moments map[string]time.Time
+	// firstLeader is the leader at the start, or 0.
+	firstLeader uint64
+	// earlyExits counts the exits before the cluster was started over.
+	earlyExits int
+	// excused counts the clients whose node is a follower that refuses them, or has refused to run
+	// with damaged data.
 	excused int
 	// facts are shown with the verdict.
 	facts []report.Fact
@@ -56,32 +59,44 @@ type run struct {
 	recovered *recovery.Report
 }
 
+func newRun(cfg Config) *run {
+	r := &run{Config: cfg, pauses: newPauses(), traffic: newTraffic(), followers: newFollowers(), moments: map[string]time.Time{}}
+	r.servers, _ = cfg.System.(Servers)
+	return r
+}
+
+func (r *run) addFact(name, format string, args ...any) {
+	r.facts = append(r.facts, report.Fact{Name: name, Value: fmt.Sprintf(format, args...)})
+}
+
 // Run executes an attack, and closes the System. It returns an error if the attack could not be
 // carried out. If ctx ends after the workload has begun, the history so far is checked and saved.
 func Run(ctx context.Context, cfg Config) (*Result, error) {
-	r := &run{Config: cfg, pauses: newPauses()}
-	r.servers, _ = cfg.System.(Servers)
+	r := newRun(cfg)
 	var err error
 	if r.journal, err = openJournal(&r.Config, &r.recorder); err != nil {
 		return nil, errors.Join(err, r.System.Close(false))
 	}
 	started := time.Now()
 	err = r.attack(ctx)
-	r.closeClients()
 	if err != nil {
+		r.closeClients()
 		return nil, errors.Join(err, r.System.Close(false), r.journal.close())
 	}
 	r.inspectNodes()
 	r.journal.enter("checking")
 	checked := r.check(ctx)
+	res := &Result{Summary: checked.Summary, Dir: r.Dir, Seed: r.Faults.Seed, Recovery: r.recovered}
+	res.OK, res.Failed, res.Unknown = r.recorder.counts()
 	r.compareReplicas(ctx, len(checked.Case.Violations)+len(r.found.Violations) > 0)
-	coverage := r.coverage()
-	res := &Result{Verdict: r.judge(checked), Summary: checked.Summary, Explanations: checked.Explanations, Coverage: coverage, Dir: r.Dir, Seed: r.Faults.Seed}
+	r.closeClients()
+	r.checkReach(checked)
+	res.Coverage = r.coverage(checked)
+	res.Verdict = r.judge(checked)
+	res.Explanations = checked.Explanations
 	for _, v := range r.found.Violations {
 		res.Explanations = append(res.Explanations, v.Message)
 	}
-	res.Recovery = r.recovered
-	res.OK, res.Failed, res.Unknown = r.recorder.counts()
 	// The data of the nodes is evidence for a violation or a stuck node, and waste otherwise.
 	err = r.System.Close(res.Verdict.Outcome == verdict.Violated || r.stuck)
 	res.Took = time.Since(started)
@@ -109,6 +124,7 @@ func (r *run) attack(parent context.Context) error {
 	if err := r.start(ctx); err != nil {
 		return err
 	}
+	target.FirstLeader = r.firstLeader
 	defer r.watchExits(ctx)()
 	if load == nil {
 		r.work(ctx, target)
@@ -123,6 +139,10 @@ func (r *run) attack(parent context.Context) error {
 		r.journal.log(fmt.Sprintf("waiting %v for the cluster to recover", r.Recovery))
 		sleep.For(ctx, r.Recovery)
 	}
+	if r.StaleReads && r.comparesReplicas(ctx) {
+		r.journal.log("waiting for the replicas to catch up")
+		_, _ = r.awaitReplicas(ctx, r.Ready+r.Convergence) // compareReplicas reports the result.
+	}
 	if ctx.Err() == nil {
 		r.readFinally(ctx)
 	}
@@ -133,25 +153,6 @@ func (r *run) attack(parent context.Context) error {
 		return context.Cause(ctx)
 	}
 	return nil
-}
-
-// watchExits logs the exits of nodes as they happen, until stop is called.
-func (r *run) watchExits(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		for logged, more := 0, true; more; {
-			more = sleep.For(ctx, pollInterval)
-			for exits := r.System.Exits(); logged < len(exits); logged++ {
-				e := exits[logged]
-				r.journal.log(fmt.Sprintf("node %d exited %s (%s)", e.Node, cmp.Or(e.Excuse, "by itself"), e.Status))
-			}
-		}
-	})
-	return func() {
-		cancel()
-		watcher.Wait()
-	}
 }
 
 // work runs the clients for as long as the faults are injected.
@@ -170,7 +171,7 @@ func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time
 				for r.servers != nil && len(target.Nodes.Running()) == 0 && sleep.For(pacing, restartPoll) {
 				}
 				last = time.Now()
-				r.Workload.Step(ctx, s)
+				r.step(ctx, s)
 				s.probeIfRejoining(ctx)
 			}
 		})
@@ -182,7 +183,7 @@ func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time
 	merge(&r.found, &injected.Case)
 	r.injected = injected
 	if injected.Failovers != "" {
-		r.facts = append(r.facts, report.Fact{Name: "failovers", Value: injected.Failovers})
+		r.addFact("failovers", "%s", injected.Failovers)
 	}
 	stop()
 	r.pauses.resumeAll(r.sessions)
@@ -191,6 +192,17 @@ func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time
 		s.healed = true
 	}
 	return injected.Ended
+}
+
+// step performs the next step of a client, or else a write of a key that a fault waits for.
+func (r *run) step(ctx context.Context, s *session) {
+	if writer, ok := r.Workload.(workload.Writer); ok {
+		if key, done := r.claimRetry(uint64(s.node)); done != nil {
+			done(writer.Write(ctx, s, key).Outcome)
+			return
+		}
+	}
+	r.Workload.Step(ctx, s)
 }
 
 // eachSession calls do for all sessions side by side, and returns their errors in order.
@@ -216,46 +228,6 @@ func (r *run) closeClients() {
 	}
 }
 
-// inspectNodes collects what the system itself has to report (RUNNER-5).
-func (r *run) inspectNodes() {
-	observed := r.System.Observed()
-	merge(&r.found, &observed)
-	reported, damaged := map[uint64]bool{}, map[uint64]bool{}
-	for _, exit := range r.System.Exits() {
-		switch exit.Excuse {
-		case process.Damaged:
-			r.found.Evidence.Add("exits of nodes with damaged data", 1)
-			damaged[exit.Node] = true
-		case process.DiskError:
-			r.found.Evidence.Add("exits of nodes after disk errors", 1)
-		case process.Expected:
-			r.found.Evidence.Add("expected exits of nodes", 1)
-		case process.LateDamage:
-			r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d served with corrupted data, and exited later (%s). "+
-				"That is right if it had just noticed the damage, and a bug otherwise.%s", exit.Node, exit.Status, LastOutput(exit.Output)))
-		default:
-			if !reported[exit.Node] {
-				reported[exit.Node] = true
-				context := strings.Join(append([]string{LastOutput(exit.Output)}, r.describeCrashes([]int{int(exit.Node)}, exit.At, exit.At)...), "\n")
-				r.found.Violations = append(r.found.Violations, *verdict.Violationf("process", "died",
-					"node %d exited by itself (%s)%s", exit.Node, exit.Status, context).On(0, exit.Node))
-			}
-		}
-	}
-	for _, s := range r.sessions {
-		if damaged[uint64(s.node)] && s.stranded {
-			r.excused++
-		}
-	}
-}
-
-func (r *run) describeCrashes(nodes []int, from, to time.Time) []string {
-	if r.servers == nil {
-		return nil
-	}
-	return r.servers.DescribeCrashes(nodes, r.began, from, to)
-}
-
 func (r *run) outputBetween(node int, from, to time.Time) string {
 	if r.servers == nil {
 		return ""
@@ -263,20 +235,38 @@ func (r *run) outputBetween(node int, from, to time.Time) string {
 	return r.servers.OutputBetween(uint64(node), from, to)
 }
 
+// checkReach keeps a cluster that the test's network has kept apart from being blamed (RUNNER-8).
+func (r *run) checkReach(checked *workload.Checked) {
+	if r.servers == nil {
+		return
+	}
+	reach := r.servers.Reach()
+	died := slices.ContainsFunc(r.found.Violations, func(v verdict.Violation) bool { return v.Oracle == oracleProcess })
+	if reach.Gaps != "" {
+		r.addFact("network", "%s", reach.Gaps)
+	}
+	if !reach.KeptApart || died {
+		return
+	}
+	reasons := []string{"the nodes may never have formed a cluster: " + reach.Gaps}
+	if all := slices.Concat(checked.Case.Violations, r.found.Violations); len(all) > 0 {
+		reasons = append(reasons, "that would explain what the check has found: "+all[0].Message)
+	}
+	r.found.Undecided = append(reasons, r.found.Undecided...)
+	r.found.Violations = nil
+	checked.Case.Violations = nil
+	checked.Explanations = nil
+	checked.Satisfies = ""
+}
+
 // coverage adds what the run has tested to its findings and its report, and returns the summary.
-func (r *run) coverage() []report.Fact {
+func (r *run) coverage(checked *workload.Checked) []report.Fact {
 	if r.servers == nil {
 		return nil
 	}
-	writes := 0
-	for i := range r.recorder.entries {
-		if r.recorder.entries[i].AcknowledgedWrite() {
-			writes++
-		}
-	}
-	c := r.servers.Coverage(writes)
+	c := r.servers.Coverage(r.Writes())
 	merge(&r.found, &c.Case)
-	c.Facts = slices.Concat(r.facts, c.Facts)
+	c.Facts = slices.Concat(r.facts, checked.Facts, c.Facts)
 	r.Settings = slices.Concat([]report.Section{{Title: "Coverage", Facts: c.Facts}}, r.Settings, c.Details)
 	return c.Facts
 }

@@ -51,7 +51,7 @@ func (r *run) save(res *Result, checked *workload.Checked) error {
 	}
 	if checked.Write != nil {
 		page := workload.Page{
-			Title: "attack on " + r.Name, Verdict: res.Verdict, Settings: r.Settings, Replay: r.Replay,
+			Title: "attack on " + r.Name, Verdict: res.Verdict, Settings: r.Settings, Replay: r.Replay, Moments: r.moments,
 			Facts: []report.Fact{
 				{Name: "workload", Value: r.Workload.Name()},
 				{Name: "nodes", Value: fmt.Sprint(r.Faults.Nodes)},

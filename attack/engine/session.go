@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,10 +25,11 @@ type session struct {
 	healed, final bool
 	// stranded is set if the client's node was down when the final reads ended.
 	stranded bool
-	// refusing is set if the client's node has refused its last operation, and refusal is the last
-	// such error.
-	refusing atomic.Bool
-	refusal  error
+	// refusing is set if the client's node has refused its last operation, and following if it did
+	// so as a follower. refusal is the last such error, and wording is its wordingOf.
+	refusing, following atomic.Bool
+	refusal             error
+	wording             string
 }
 
 func newSession(r *run, number, node int) *session {
@@ -44,15 +46,37 @@ func (s *session) jitter(mean time.Duration) time.Duration {
 }
 
 func (s *session) Do(ctx context.Context, op driver.Op) workload.Entry {
+	return s.record(ctx, op, false, s.call)
+}
+
+func (s *session) Spoil(ctx context.Context, op driver.Op) (e workload.Entry, sent bool) {
+	spoiler, ok := s.client.(driver.Spoiler)
+	if !ok || !spoiler.CanSpoil(op.Kind) {
+		return e, false
+	}
+	return s.record(ctx, op, true, func(ctx context.Context, op driver.Op) (driver.Result, error) {
+		ctx, cancel := context.WithTimeout(ctx, s.run.Timeout)
+		defer cancel()
+		err := spoiler.Spoil(ctx, op)
+		s.abortIfFatal(err)
+		if _, definite := errors.AsType[*driver.FailedError](err); !definite {
+			err = driver.Failed(err, workload.Unanswered) // No response would permit an effect.
+		}
+		return driver.Result{}, err
+	}), true
+}
+
+// record performs an operation and records it. invalid is set if every server must refuse it.
+func (s *session) record(ctx context.Context, op driver.Op, invalid bool, perform driver.ClientFunc) workload.Entry {
 	s.gate.wait(ctx.Done())
 	s.run.pauses.offerAnywhere(ctx, s)
-	id := s.run.recorder.invoke(s, op)
+	id := s.run.recorder.invoke(s, op, invalid)
 	// The history keeps op, so a driver that fills in the steps must not change it.
 	op.Steps = slices.Clone(op.Steps)
 	sent := time.Now()
-	result, err := s.call(ctx, op)
+	result, err := perform(ctx, op)
 	e := s.run.recorder.complete(id, result, err)
-	s.run.observe(&e, s.node, sent)
+	s.run.observe(&e, uint64(s.node), sent)
 	return e
 }
 
@@ -65,25 +89,46 @@ func (s *session) call(ctx context.Context, op driver.Op) (driver.Result, error)
 	if result.Node < 0 || result.Node > s.run.Faults.Nodes {
 		result.Node = 0
 	}
-	if servers := s.run.servers; servers != nil {
-		// Some clients report any failure to connect as a refusal, so the node must have been reached.
-		failed, definite := errors.AsType[*driver.FailedError](err)
-		s.refusing.Store(definite && failed.Rule != driver.NotSent && servers.Visited(uint64(s.node)))
-		if s.refusing.Load() {
-			s.refusal = err
-		}
-		if err == nil || s.run.followersRefuse && s.refusing.Load() {
-			servers.Served(uint64(s.node), began)
-		}
+	if s.run.servers != nil {
+		s.noteResponse(&op, result, err, began)
 	}
-	if _, fatal := errors.AsType[*driver.FatalError](err); fatal {
-		s.run.abort(fmt.Errorf("client %d: %w", s.number, err))
-	}
+	s.abortIfFatal(err)
 	return result, err
 }
 
+func (s *session) abortIfFatal(err error) {
+	if _, fatal := errors.AsType[*driver.FatalError](err); fatal {
+		s.run.abort(fmt.Errorf("client %d: %w", s.number, err))
+	}
+}
+
+func (s *session) answeringNode(result driver.Result) int { return cmp.Or(result.Node, s.node) }
+
+// noteResponse learns whether the client's node serves, or refuses as a follower does.
+func (s *session) noteResponse(op *driver.Op, result driver.Result, err error, began time.Time) {
+	r := s.run
+	calm := r.began.IsZero() || time.Now().Before(r.calm)
+	// Some clients report any failure to connect as a refusal, so the node must have been reached.
+	failed, definite := errors.AsType[*driver.FailedError](err)
+	refusing := definite && failed.Rule != driver.NotSent && r.servers.Visited(uint64(s.node))
+	following := false
+	if refusing {
+		s.refusal = err
+		s.wording = wordingOf(err, workload.MainKey(op))
+		following = r.followers.excuse(s.node, s.wording, calm)
+	}
+	s.refusing.Store(refusing)
+	s.following.Store(following)
+	if err == nil {
+		r.followers.noteService(s.answeringNode(result), calm)
+	}
+	if err == nil || following {
+		r.servers.Served(uint64(s.node), began)
+	}
+}
+
 func (s *session) Note(op driver.Op, perform func() driver.Result) workload.Entry {
-	id := s.run.recorder.invoke(s, op)
+	id := s.run.recorder.invoke(s, op, false)
 	return s.run.recorder.complete(id, perform(), nil)
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/process"
-	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
@@ -30,10 +29,57 @@ const slowStart = 8 * time.Second
 // as a follower instead of a node that is still starting.
 const followerGrace = 5 * time.Second
 
-// start starts the system and the clients, and waits until the cluster serves. It gives up as soon
-// as a node exits unexpectedly.
+// start starts the system and the clients, and waits until the cluster serves.
 func (r *run) start(ctx context.Context) error {
 	r.journal.enter("starting")
+	crashed, err := r.crashFirstStart(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.awaitService(ctx)
+	if err != nil && crashed && ctx.Err() == nil {
+		err = r.startOver(ctx, err)
+	}
+	if err == nil || r.servers == nil || ctx.Err() != nil {
+		return err
+	}
+	if gaps := r.servers.Reach().Gaps; gaps != "" && len(r.nodes.Running()) == r.Faults.Nodes {
+		err = fmt.Errorf("%w\nAbout the network: %s.", err, gaps)
+	}
+	return err
+}
+
+func (r *run) crashFirstStart(ctx context.Context) (crashed bool, err error) {
+	if r.FirstStart == nil {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Ready)
+	defer cancel()
+	return r.FirstStart.CrashFirstStart(ctx, r.journal.log)
+}
+
+// startOver follows a start that has failed after a crash. Only if the cluster starts without that
+// crash is the crash to blame, and the run then continues with the new cluster.
+func (r *run) startOver(ctx context.Context, failure error) error {
+	r.journal.log("the cluster did not start after those crashes, so it starts over without them")
+	r.closeClients()
+	r.sessions = nil
+	r.followers = newFollowers()
+	exited := r.exitAtStart() != nil
+	if err := r.FirstStart.StartOver(); err != nil {
+		return err
+	}
+	r.earlyExits = len(r.System.Exits())
+	if !exited {
+		r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("the cluster did not start after crashes in its first start, "+
+			"but did without them. To look past this, set `crash-first-start: false`. The failure was: %v", failure))
+	}
+	return r.awaitService(ctx)
+}
+
+// awaitService begins the system, and waits until it serves. It gives up as soon as a node exits
+// unexpectedly.
+func (r *run) awaitService(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -62,7 +108,7 @@ func (r *run) start(ctx context.Context) error {
 }
 
 func (r *run) exitAtStart() error {
-	exits := slices.DeleteFunc(r.System.Exits(), func(e process.Exit) bool { return e.Excuse == process.Expected })
+	exits := slices.DeleteFunc(slices.Clone(r.System.Exits()[r.earlyExits:]), func(e process.Exit) bool { return e.Excuse == process.Expected })
 	if len(exits) == 0 {
 		return nil
 	}
@@ -71,7 +117,7 @@ func (r *run) exitAtStart() error {
 	if hint != "" {
 		hint = "; " + hint
 	}
-	return fmt.Errorf("node %d exited before it served (%s)%s%s", e.Node, e.Status, hint, LastOutput(e.Output))
+	return fmt.Errorf("node %d exited before it served (%s)%s%s%s", e.Node, e.Status, hint, fatalLine(e), LastOutput(e.Output))
 }
 
 // begin starts the system and opens the clients.
@@ -101,7 +147,8 @@ func (r *run) begin(ctx context.Context) error {
 // probe repeats the workload's probe on each client until it succeeds, or until the client's node
 // turns out to be a follower that refuses clients.
 func (r *run) probe(ctx context.Context) error {
-	errs, followers := r.eachSessionButFollowers(ctx, r.Ready, followerGrace, func(ctx context.Context, s *session) error {
+	refusing := func(s *session) bool { return s.refusing.Load() }
+	errs, followers := r.eachSessionButFollowers(ctx, r.Ready, followerGrace, refusing, func(ctx context.Context, s *session) error {
 		return Retry(ctx, func() error {
 			_, err := s.call(ctx, r.Workload.Probe())
 			return err
@@ -120,14 +167,11 @@ func (r *run) probe(ctx context.Context) error {
 		}
 	}
 	for _, s := range followers {
+		r.followers.presume(s.node, s.wording)
 		r.servers.Served(uint64(s.node), time.Now())
 		if s.number <= r.Faults.Nodes {
-			r.journal.log(fmt.Sprintf("node %d refuses clients, and counts as a follower: %v", s.node, s.refusal))
+			r.journal.log(fmt.Sprintf("node %d refuses clients, and may be a follower: %v", s.node, s.refusal))
 		}
-	}
-	if len(followers) > 0 {
-		r.followersRefuse, r.hasPrimaries = true, true
-		r.facts = append(r.facts, report.Fact{Name: "followers", Value: fmt.Sprintf("not read, since they refuse clients: %.200v", followers[0].refusal)})
 	}
 	return nil
 }
@@ -146,6 +190,7 @@ func (r *run) awaitLeader(ctx context.Context) error {
 		if err == nil && id == 0 {
 			err = errors.New("the leader command names no node; its output is in clients.log")
 		}
+		r.firstLeader = id
 		return err
 	}, func(err error) { r.journal.log(fmt.Sprintf("still waiting for a leader: %v", err)) })
 	if err != nil {

@@ -16,65 +16,133 @@ const (
 	reignGap = 3 * time.Second
 	// enoughRefusals is the number of refused writes that shows that a node is a replica.
 	enoughRefusals = 3
+	// recentKeys is the number of keys that count as being in use.
+	recentKeys = 16
 )
 
-// traffic follows which nodes acknowledge writes. With a run, it implements nemesis.Service.
+// traffic follows which node acknowledges the writes of each key. It knows nothing of shards: a
+// key's primary is the node that answers for it. With a run, it implements nemesis.Service.
 type traffic struct {
 	mu sync.Mutex
-	// hasPrimaries is set if only some nodes take writes.
-	hasPrimaries bool
-	// calm is the time until which refusals are not due to faults. refusals counts them by node.
-	calm     time.Time
-	refusals map[uint64]int
-	shards   map[int]*shard
-	writes   int
+	// calm is the time of the first fault. Earlier writes show how the cluster is organized.
+	calm time.Time
+	keys map[string]*keyWrites
+	// recent has the keys that were last written, the newest one first.
+	recent []string
+	writes int
+	// lastWrite is when the newest acknowledged write was sent.
+	lastWrite time.Time
+	nodes     map[uint64]*nodeWrites
+	// redirected is set if a node has answered for another node's client.
+	redirected bool
+	// severalWriters is set if two nodes have acknowledged writes of one key before the faults, and
+	// severalEntries if the clients of two nodes have had such writes acknowledged.
+	severalWriters, severalEntries bool
+	failovers                      int
+	// exchanged has the last time at which a key has moved between two nodes, in either direction.
+	exchanged map[[2]uint64]time.Time
+	outages   []*outage
 }
 
-// shard has the writes to one group of replicas.
-type shard struct {
-	primary uint64
-	writers map[uint64]*writer
+// keyWrites describes the newest acknowledged write of a key.
+type keyWrites struct {
+	// node has answered it, for a client of home.
+	node, home uint64
+	sent       time.Time
 }
 
-// writer has the times at which a node's first and last acknowledged writes were sent.
-type writer struct{ first, last time.Time }
+// nodeWrites is what is known about the writes of one node.
+type nodeWrites struct {
+	// refusals counts the writes that it has refused before the faults, and wroteInCalm is set if it
+	// has acknowledged one by then.
+	refusals    int
+	wroteInCalm bool
+	// clientWrote is set once one of its clients has had a write acknowledged.
+	clientWrote bool
+	// replaced is when another node last took one of its keys.
+	replaced time.Time
+}
 
-// refused reports whether a server has answered an operation with a definite error.
-func refused(e *workload.Entry) bool { return e.Outcome == history.Failed && e.Rule != driver.NotSent }
+func newTraffic() *traffic {
+	return &traffic{keys: map[string]*keyWrites{}, nodes: map[uint64]*nodeWrites{}, exchanged: map[[2]uint64]time.Time{}}
+}
+
+func (t *traffic) node(id uint64) *nodeWrites {
+	if t.nodes[id] == nil {
+		t.nodes[id] = &nodeWrites{}
+	}
+	return t.nodes[id]
+}
 
 // observe takes note of an operation that a client of the node home has sent at some time. Taking
 // a lock counts as a write.
-func (t *traffic) observe(e *workload.Entry, home int, sent time.Time) {
+func (t *traffic) observe(e *workload.Entry, home uint64, sent time.Time) {
+	acquires := e.Op.Kind == driver.Acquire
+	if e.Invalid || !acquires && !workload.IsWrite(&e.Op) {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.shards == nil {
-		t.shards, t.refusals = map[int]*shard{}, map[uint64]int{}
+	key := workload.MainKey(&e.Op)
+	write := keyWrites{node: uint64(e.Node), home: home, sent: sent}
+	acknowledged := e.AcknowledgedWrite() || acquires && e.Outcome == history.OK && e.Result.Applied
+	refused := e.Outcome == history.Failed && e.Rule != driver.NotSent
+	if acknowledged {
+		t.acknowledge(key, write)
+	} else if refused && sent.Before(t.calm) {
+		t.node(write.node).refusals++
 	}
-	node, acquires := uint64(e.Node), e.Op.Kind == driver.Acquire
-	switch {
-	case e.AcknowledgedWrite(), acquires && e.Outcome == history.OK && e.Result.Applied:
-		t.writes++
-		t.hasPrimaries = t.hasPrimaries || e.Node != home
-		if t.shards[e.Result.Shard] == nil {
-			t.shards[e.Result.Shard] = &shard{writers: map[uint64]*writer{}}
-		}
-		t.shards[e.Result.Shard].acknowledge(node, sent)
-	case refused(e) && (acquires || workload.IsWrite(&e.Op)) && sent.Before(t.calm):
-		t.refusals[node]++
+	for _, o := range t.outages {
+		o.observe(key, write, acknowledged, e.Outcome)
 	}
 }
 
-func (s *shard) acknowledge(node uint64, sent time.Time) {
-	if s.writers[node] == nil {
-		s.writers[node] = &writer{first: sent}
+func (t *traffic) acknowledge(key string, write keyWrites) {
+	t.writes++
+	inCalm := write.sent.Before(t.calm)
+	t.node(write.home).clientWrote = true
+	t.node(write.node).wroteInCalm = t.node(write.node).wroteInCalm || inCalm
+	t.redirected = t.redirected || write.node != write.home
+	previous := t.keys[key]
+	if previous != nil && inCalm {
+		t.severalWriters = t.severalWriters || previous.node != write.node
+		t.severalEntries = t.severalEntries || previous.home != write.home
 	}
-	w := s.writers[node]
-	if s.primary == 0 || sent.Sub(w.last) > reignGap || sent.Sub(s.writers[s.primary].last) > reignGap {
-		s.primary = node
+	if previous != nil && write.sent.Before(previous.sent) {
+		return // A later write has overtaken this one.
 	}
-	if sent.After(w.last) {
-		w.last = sent
+	if previous != nil && previous.node != write.node {
+		t.noteMove(*previous, write)
 	}
+	t.keys[key] = &write
+	if write.sent.After(t.lastWrite) {
+		t.lastWrite = write.sent
+	}
+	t.recent = slices.DeleteFunc(t.recent, func(other string) bool { return other == key })
+	t.recent = slices.Insert(t.recent[:min(len(t.recent), recentKeys-1)], 0, key)
+}
+
+// noteMove counts a failover, unless the move of this key belongs to one that is counted already.
+func (t *traffic) noteMove(from, to keyWrites) {
+	old := t.node(from.node)
+	pair := [2]uint64{min(from.node, to.node), max(from.node, to.node)}
+	reignedAgain := from.sent.After(old.replaced)
+	sideBySide := to.sent.Sub(t.exchanged[pair]) <= reignGap
+	if reignedAgain && !sideBySide {
+		t.failovers++
+	}
+	old.replaced = to.sent
+	t.exchanged[pair] = to.sent
+}
+
+// hasPrimaries reports whether each key was seen to have one node that takes its writes. It
+// requires mu.
+func (t *traffic) hasPrimaries() bool {
+	hasReplica := false
+	for _, n := range t.nodes {
+		hasReplica = hasReplica || n.refusals >= enoughRefusals && !n.wroteInCalm
+	}
+	return !t.severalWriters && (t.redirected || hasReplica)
 }
 
 // Writes implements nemesis.Service.
@@ -84,57 +152,32 @@ func (t *traffic) Writes() int {
 	return t.writes
 }
 
+// WroteSince implements nemesis.Service.
+func (t *traffic) WroteSince(since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lastWrite.After(since)
+}
+
 // Primaries implements nemesis.Service.
-func (t *traffic) Primaries() map[int]uint64 {
+func (t *traffic) Primaries() (ids []uint64, failovers int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	primaries := map[int]uint64{}
-	for id, s := range t.shards {
-		if t.hasPrimaries || t.hasReplica(s) {
-			primaries[id] = s.primary
+	if !t.hasPrimaries() {
+		return nil, 0
+	}
+	for _, key := range t.recent {
+		if w := t.keys[key]; t.lastWrite.Sub(w.sent) <= reignGap && !slices.Contains(ids, w.node) {
+			ids = append(ids, w.node)
 		}
 	}
-	return primaries
+	return ids, t.failovers
 }
 
-// hasReplica reports whether a node has only refused writes before the faults. It requires mu.
-func (t *traffic) hasReplica(s *shard) bool {
-	for node, refusals := range t.refusals {
-		if w := s.writers[node]; refusals >= enoughRefusals && (w == nil || w.first.After(t.calm)) {
-			return true
-		}
-	}
-	return false
-}
-
-// TookOver implements nemesis.Service.
-func (t *traffic) TookOver(from []uint64, since time.Time) bool {
+// mustWriteAgain reports whether the clients of a node must be able to write after the faults. That
+// is so if they have written, in a cluster where writes of one key went through several nodes.
+func (t *traffic) mustWriteAgain(home uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range t.shards {
-		affected := len(from) == 0 || len(t.shards) == 1 && !t.hasPrimaries
-		other := false
-		for node, w := range s.writers {
-			if slices.Contains(from, node) {
-				affected = true
-			} else if w.last.After(since) {
-				other = true
-			}
-		}
-		if affected && other {
-			return true
-		}
-	}
-	return false
-}
-
-// Rejoining implements nemesis.Service. Nobody can tell whether a node without clients serves.
-func (r *run) Rejoining() (ids []uint64) {
-	serving := r.servers.Serving()
-	for id := uint64(1); id <= uint64(min(r.Faults.Nodes, r.Clients)); id++ {
-		if !slices.Contains(serving, id) && r.alive(id) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	return t.severalEntries && t.node(home).clientWrote
 }

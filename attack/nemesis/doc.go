@@ -26,7 +26,11 @@
 //	           that fault. After healing, no link has a rule, no node or client is paused, and all
 //	           disks and clocks work.
 //	NEMESIS-6  In a reactive plan, a restarted node counts as down until it serves, and every second
-//	           fault that isolates a node that takes writes lasts until another node has
-//	           acknowledged one. Each wait ends after Plan.Patience. The run lasts until each
-//	           listed fault has been injected, even if the waits take it beyond Plan.For.
+//	           fault that isolates a node that takes writes lasts until other nodes have
+//	           acknowledged writes of all keys that it may have made unavailable. Each wait ends
+//	           after Plan.Patience. The run lasts until each listed fault has been injected, even
+//	           if the waits take it beyond Plan.For, unless all nodes have died.
+//	NEMESIS-7  A failover counts only if Target.Leader has named another node, or if another node
+//	           has taken over the writes of a key. If a wait runs out before any has ended with a
+//	           takeover, the run is inconclusive.
 package nemesis

@@ -57,6 +57,7 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 		firstRounds.Add(1)
 		schedules.Go(func() { in.play(ctx, steps, sync.OnceFunc(firstRounds.Done)) })
 	}
+	schedules.Go(in.stopIfDead)
 	in.awaitEnd(&firstRounds)
 	in.stop()
 	lasted := in.x.Elapsed()

@@ -3,7 +3,6 @@ package nemesis
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,43 +19,60 @@ const (
 	leaderWatch = 500 * time.Millisecond
 )
 
-// leaders has the last known leader of each shard, and records the changes.
+// leaders has the last known leaders, and records the changes.
 type leaders struct {
 	course *course.Course
 
 	mu      sync.Mutex
-	byShard map[int]uint64
+	ids     []uint64
 	changes int
 }
 
-func (l *leaders) note(found map[int]uint64) {
+// notePrimaries records the nodes that take writes, and the number of failovers so far.
+func (l *leaders) notePrimaries(ids []uint64, failovers int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.byShard == nil {
-		l.byShard = map[int]uint64{}
-	}
-	for shard, id := range found {
-		old := l.byShard[shard]
-		if old != id && old != 0 {
-			l.changes++
-			l.course.Add(events.Event{Kind: events.Role, Node: int(old)})
-		}
-		l.byShard[shard] = id
-		l.course.Lead(int(id))
-	}
+	l.changes = failovers
+	l.replace(ids)
 }
 
-// known returns the leaders in ascending order, and the number of changes so far.
+// noteLeader records the only leader.
+func (l *leaders) noteLeader(id uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.ids) > 0 && l.ids[0] != id {
+		l.changes++
+	}
+	l.replace([]uint64{id})
+}
+
+// replace requires mu.
+func (l *leaders) replace(ids []uint64) {
+	for _, old := range l.ids {
+		if !slices.Contains(ids, old) {
+			l.course.Add(events.Event{Kind: events.Role, Node: int(old)})
+		}
+	}
+	for _, id := range ids {
+		l.course.Lead(int(id))
+	}
+	l.ids = ids
+}
+
+// known returns the leaders, and the number of failovers so far.
 func (l *leaders) known() (ids []uint64, changes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Sorted(maps.Values(l.byShard)), l.changes
+	return l.ids, l.changes
 }
 
 // followLeaders keeps the leaders of a reactive plan up to date, until stop is called.
 func (in *injector) followLeaders(ctx context.Context) (stop func()) {
 	if !in.plan.Reactive {
 		return func() {}
+	}
+	if id := in.target.FirstLeader; id != 0 {
+		in.leaders.noteLeader(id)
 	}
 	polling, cancel := context.WithCancel(ctx)
 	var poller sync.WaitGroup
@@ -75,12 +91,12 @@ func (in *injector) followLeaders(ctx context.Context) (stop func()) {
 // queryLeader returns a leader, or 0. Without Target.Leader, that is a node that takes the writes.
 func (in *injector) queryLeader(ctx context.Context) (uint64, error) {
 	if in.target.Leader == nil {
-		primaries := in.target.Service.Primaries()
-		in.leaders.note(primaries)
-		for _, id := range primaries {
-			return id, nil
+		primaries, failovers := in.target.Service.Primaries()
+		in.leaders.notePrimaries(primaries, failovers)
+		if len(primaries) == 0 {
+			return 0, nil
 		}
-		return 0, nil
+		return primaries[0], nil
 	}
 	// An isolated node does not answer, or still regards itself as the leader.
 	ask := in.target.Nodes.Running()
@@ -89,7 +105,7 @@ func (in *injector) queryLeader(ctx context.Context) (uint64, error) {
 	}
 	id, err := in.target.Leader(ctx, ask)
 	if err == nil && id != 0 && id <= uint64(in.plan.Nodes) {
-		in.leaders.note(map[int]uint64{0: id})
+		in.leaders.noteLeader(id)
 	}
 	return id, err
 }
@@ -104,7 +120,10 @@ func (in *injector) aimAtLeader(s *Step) bool {
 	if in.target.Leader == nil && !in.plan.Reactive {
 		return true // Check has made sure that the step has a substitute.
 	}
-	id, err := in.findLeader(in.lasts, len(s.Nodes) == 0)
+	// A query that has worked before may fail for a moment, as it does on a busy machine.
+	last, _ := in.leaders.known()
+	hadLeader := in.plan.Reactive && in.target.Leader != nil && len(last) > 0
+	id, err := in.findLeader(in.lasts, len(s.Nodes) == 0 || hadLeader)
 	switch {
 	case in.lasts.Err() != nil:
 		return false
@@ -116,6 +135,10 @@ func (in *injector) aimAtLeader(s *Step) bool {
 		if !in.plan.Faults[s.Fault].instant() {
 			in.logf(s.Kind, "the leader is node %d", id)
 		}
+	case hadLeader:
+		last, _ = in.leaders.known()
+		s.Leader, s.Nodes = true, last
+		in.logf(s.Kind, "no node names a leader; the last one was node %d", last[0])
 	case len(s.Nodes) > 0 && err != nil:
 		in.logf(s.Kind, "choosing a node at random, because the leader was not found: %v", err)
 	case len(s.Nodes) > 0 && in.target.Leader != nil:

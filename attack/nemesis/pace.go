@@ -2,12 +2,10 @@ package nemesis
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
@@ -24,12 +22,8 @@ const (
 	longestAbsence = 90 * time.Second
 	// reactionPoll is the time between two looks at the cluster during a wait.
 	reactionPoll = 20 * time.Millisecond
-)
-
-// The counters of a reactive plan.
-const (
-	CounterFailovers       = "failovers"
-	counterWritesAfterward = "runs with a write acknowledged after the first fault"
+	// deathPoll is the time between two looks at whether any node is left.
+	deathPoll = 200 * time.Millisecond
 )
 
 // pace is the state of the waits.
@@ -40,19 +34,22 @@ type pace struct {
 
 	mu       sync.Mutex
 	overtime time.Duration
-	// hits counts, for each fault, the injections that have hit a node that takes writes.
-	hits map[int]int
+	// waited is set for a fault whose last injection on a leader has waited for a failover.
+	waited map[int]bool
 	// firstFault is when the first fault began that another node could have made up for.
 	firstFault time.Time
-	// slowest is the longest wait for a failover. inVain is set if one has never ended.
-	slowest time.Duration
-	inVain  bool
+	// takeovers counts the waits for a failover that ended after keys had been unavailable, and
+	// slowest is the longest wait that ended. inVain describes a wait that ran out before any
+	// takeover.
+	takeovers int
+	slowest   time.Duration
+	inVain    string
 	// lost has the nodes for whose rejoin nobody waits any more.
 	lost map[uint64]bool
 }
 
 func newPace() *pace {
-	return &pace{floor: make(chan struct{}, 1), hits: map[int]int{}, lost: map[uint64]bool{}}
+	return &pace{floor: make(chan struct{}, 1), waited: map[int]bool{}, lost: map[uint64]bool{}}
 }
 
 func (p *pace) locked(do func()) {
@@ -71,6 +68,16 @@ func (p *pace) noteFault() {
 			p.firstFault = time.Now()
 		}
 	})
+}
+
+// stopIfDead ends the faults once all nodes have died, and returns when the faults have ended.
+func (in *injector) stopIfDead() {
+	for in.target.Service != nil && sleep.For(in.lasts, deathPoll) {
+		if in.target.Service.Dead() {
+			in.logf("heal", "all nodes have exited, so the faults end")
+			in.stop()
+		}
+	}
 }
 
 // awaitEnd waits until the time for faults is up. A reactive plan and a script also complete their
@@ -113,6 +120,10 @@ func (in *injector) performWhenReady(ctx context.Context, s Step) (waited time.D
 		case <-in.lasts.Done():
 		}
 	}
+	// A cluster that lacks another node may be unable to fail over, through no fault of its own.
+	if in.mayHold(s) {
+		in.awaitNodes(s, in.awayOrRejoining)
+	}
 	if !in.aimAtLeader(&s) {
 		return 0
 	}
@@ -130,10 +141,13 @@ func (in *injector) performWhenReady(ctx context.Context, s Step) (waited time.D
 
 // awaitRejoin waits until a step would not leave more nodes down than the cluster tolerates. A node
 // that has been restarted counts as down until it serves.
-func (in *injector) awaitRejoin(s Step) {
+func (in *injector) awaitRejoin(s Step) { in.awaitNodes(s, in.rejoining) }
+
+// awaitNodes waits until the cluster tolerates a step together with the nodes that are absent.
+func (in *injector) awaitNodes(s Step, absent func() []uint64) {
 	var missing []uint64
 	ready := func() bool {
-		missing = in.rejoining()
+		missing = absent()
 		if s.Leader { // Its node is not known yet, but is one that serves.
 			return len(missing) < max(1, in.plan.Tolerates)
 		}
@@ -150,6 +164,12 @@ func (in *injector) awaitRejoin(s Step) {
 	}
 }
 
+// awayOrRejoining adds to rejoining the nodes that an active fault isolates.
+func (in *injector) awayOrRejoining() []uint64 {
+	rejoining := in.rejoining()
+	return slices.DeleteFunc(nodeIDs(in.plan.Nodes), func(id uint64) bool { return !in.x.troubled(id) && !slices.Contains(rejoining, id) })
+}
+
 // rejoining returns the nodes that are expected to serve again soon.
 func (in *injector) rejoining() []uint64 {
 	ids := in.target.Service.Rejoining()
@@ -162,20 +182,6 @@ func (in *injector) rejoining() []uint64 {
 		ids = slices.DeleteFunc(ids, func(id uint64) bool { return in.pace.lost[id] })
 	})
 	return ids
-}
-
-// shouldHold chooses every second injection of a fault that isolates a node that takes writes.
-func (in *injector) shouldHold(s Step) (hold bool) {
-	leaders, _ := in.leaders.known()
-	hitsWriter := len(leaders) == 0 || slices.ContainsFunc(s.Nodes, func(id uint64) bool { return slices.Contains(leaders, id) })
-	if !hitsWriter || in.plan.Faults[s.Fault].For != 0 || s.Long || !in.plan.mayFailOver(s) {
-		return false
-	}
-	in.pace.locked(func() {
-		in.pace.hits[s.Fault]++
-		hold = in.pace.hits[s.Fault]%2 == 1 && !in.pace.inVain
-	})
-	return hold
 }
 
 // hold waits for the cluster if the step, which has just begun, is held or long. The duration of
@@ -191,68 +197,5 @@ func (in *injector) hold(s Step) {
 		if withinReach := missed()*int(longestAbsence/longAbsence) >= farBehind; withinReach {
 			await(in.lasts, longestAbsence-longAbsence, func() bool { return missed() >= farBehind })
 		}
-	}
-}
-
-// awaitFailover waits until another node has acknowledged a write in place of the nodes of a step.
-// A new leader would not be enough, since it may not accept writes yet.
-func (in *injector) awaitFailover(s Step, since time.Time) {
-	tookOver := await(in.lasts, in.plan.Patience, func() bool { return in.target.Service.TookOver(s.Nodes, since) })
-	waited := time.Since(since)
-	switch {
-	case tookOver:
-		in.logf(s.Kind, "another node has acknowledged a write after %.1f s", waited.Seconds())
-		in.pace.locked(func() { in.pace.slowest = max(in.pace.slowest, waited) })
-	case in.lasts.Err() == nil:
-		in.logf(s.Kind, "no other node has acknowledged a write within %v", in.plan.Patience)
-		// A cluster that has never failed over is not waited for again.
-		in.pace.locked(func() { in.pace.inVain = in.pace.slowest == 0 })
-	}
-}
-
-// awaitAftermath lets the clients go on for a moment after the faults, until the cluster works
-// again. A steady load measures that by itself.
-func (in *injector) awaitAftermath(ctx context.Context) {
-	first := in.pace.firstFault
-	if in.plan.Reactive && in.target.Load == nil && !first.IsZero() && len(in.x.Errors()) == 0 {
-		await(ctx, min(in.plan.Patience, 3*searchTime), func() bool { return in.target.Service.TookOver(nil, first) })
-	}
-}
-
-// reportFailovers counts the failovers. If the faults should have caused one, it requires one.
-func (in *injector) reportFailovers(r *Report) {
-	if !in.plan.Reactive {
-		return
-	}
-	leaders, changes := in.leaders.known()
-	first := in.pace.firstFault
-	r.Case.Evidence.Add(CounterFailovers, int64(changes))
-	switch {
-	case changes > 0 && in.pace.slowest > 0:
-		r.Failovers = fmt.Sprintf("%d; the slowest that a fault waited for took %.1f s", changes, in.pace.slowest.Seconds())
-	case changes > 0:
-		r.Failovers = fmt.Sprint(changes)
-	case first.IsZero():
-		r.Failovers = "none, since no fault isolated a minority of the nodes: add partition, pause or kill"
-	case len(leaders) == 0:
-		r.Failovers = "not known, since every node accepts writes: if the cluster has a leader, add the setting leader"
-	case in.pace.inVain:
-		r.Failovers = fmt.Sprintf("none, although a fault waited %v for one: if the cluster needs longer, raise patience", in.plan.Patience)
-	default:
-		r.Failovers = "none, since no fault isolated the leader for long enough: remove `for` and `nodes` from a partition, pause or kill"
-	}
-	if first.IsZero() {
-		return
-	}
-	if in.target.Service.TookOver(nil, first) {
-		r.Case.Evidence.Add(counterWritesAfterward, 1)
-	}
-	r.Case.Requirements = append(r.Case.Requirements, verdict.Requirement{
-		Counter: counterWritesAfterward, Because: "a cluster that acknowledges nothing during the faults has nothing to lose in them",
-	})
-	if in.plan.RequireFailover {
-		r.Case.Requirements = append(r.Case.Requirements, verdict.Requirement{
-			Counter: CounterFailovers, Because: "the test has the setting leader, and there was " + r.Failovers,
-		})
 	}
 }

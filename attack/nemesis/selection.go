@@ -111,3 +111,22 @@ func nodeIDs(n int) []uint64 {
 	}
 	return ids
 }
+
+// Victims returns the nodes that the faults of some kinds may hit, or all nodes if there is no such
+// fault.
+func (p Plan) Victims(kinds ...Kind) (ids []uint64) {
+	for _, f := range p.Faults {
+		selections, _ := p.selections(f) // The plan is valid.
+		switch {
+		case !slices.Contains(kinds, f.Kind):
+		case selections[0].shape == listed:
+			ids = append(ids, selections[0].ids...)
+		default:
+			return nodeIDs(p.Nodes)
+		}
+	}
+	if len(ids) == 0 {
+		return nodeIDs(p.Nodes)
+	}
+	return ids
+}

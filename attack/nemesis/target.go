@@ -120,16 +120,30 @@ type Operator interface {
 
 // Service is what the clients know about the cluster.
 type Service interface {
-	// Primaries returns the node that takes the writes of each shard. It is empty if all nodes do.
-	Primaries() map[int]uint64
-	// TookOver reports whether a node other than the given ones has acknowledged a write that was
-	// sent after a time, for a shard of which they had taken the writes. Without nodes, it reports
-	// whether any such write was acknowledged.
-	TookOver(from []uint64, since time.Time) bool
+	// Primaries returns the nodes that take the writes of the keys in use, beginning with that of the
+	// newest write, and how often another node has taken over such keys. It returns neither if
+	// several nodes take the writes of one key.
+	Primaries() (ids []uint64, failovers int)
+	// Watch follows the keys after a fault that has isolated some nodes at a time.
+	Watch(nodes []uint64, since time.Time) Outage
+	// WroteSince reports whether a write that was sent after a time has been acknowledged.
+	WroteSince(time.Time) bool
 	// Writes returns the number of acknowledged writes so far.
 	Writes() int
 	// Rejoining returns the nodes that have been started again, and do not serve yet.
 	Rejoining() []uint64
+	// Dead reports whether all nodes have exited by themselves, and nothing will start them again.
+	Dead() bool
+}
+
+// Outage follows the keys that a fault may have made unavailable.
+type Outage interface {
+	// Unserved returns the keys of which no other node has acknowledged a write since the fault. The
+	// outage is over if there are none, and some write has been acknowledged.
+	Unserved() (keys []string, over bool)
+	// End stops following the keys. It reports whether a write has failed, or has been answered by
+	// a node of the fault.
+	End() (felt bool)
 }
 
 // Target is what faults are applied to. A part is nil if the system does not have it.
@@ -148,4 +162,6 @@ type Target struct {
 	Service    Service
 	// Leader asks some nodes in turn for the leader. It returns 0 if they know none at present.
 	Leader func(ctx context.Context, ask []uint64) (uint64, error)
+	// FirstLeader is the leader before the first fault, or 0 if it is not known.
+	FirstLeader uint64
 }

@@ -3,6 +3,7 @@ package process
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"sort"
 	"sync"
 	"time"
@@ -74,16 +75,33 @@ func (l *Log) rotate() error {
 	return old.Close()
 }
 
+// notePrefix begins the lines of Note.
+const notePrefix = "holdfast: "
+
+var notes = regexp.MustCompile(`(?m)^` + notePrefix + `.*$`)
+
+// WithoutNotes returns what the programs themselves have written to a part of a log.
+func WithoutNotes(output string) string { return notes.ReplaceAllString(output, "") }
+
 // Note adds a line about what was done to the node.
 func (l *Log) Note(format string, args ...any) {
-	_, _ = fmt.Fprintf(l, "holdfast: %s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintf(l, notePrefix+"%s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
 // Tail returns the last lines.
 func (l *Log) Tail() string { return LastLines(l.recent.String()) }
 
 // Between returns the last lines that were written between two times, as LastLines does.
-func (l *Log) Between(from, to time.Time) string {
+func (l *Log) Between(from, to time.Time) string { return LastLines(l.read(from, to, 2*tailBytes)) }
+
+// FatalLine returns the FatalLine of what was written since a time.
+func (l *Log) FatalLine(since time.Time) string {
+	const longestTrace = 256 << 10
+	return FatalLine(l.read(since, time.Now(), longestTrace))
+}
+
+// read returns the last bytes that were written between two times.
+func (l *Log) read(from, to time.Time, limit int) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	offsetAt := func(t time.Time) int {
@@ -93,7 +111,7 @@ func (l *Log) Between(from, to time.Time) string {
 		return l.size
 	}
 	end := offsetAt(to)
-	begin := max(offsetAt(from.Add(-markGap)), end-2*tailBytes)
+	begin := max(offsetAt(from.Add(-markGap)), end-limit)
 	file, err := os.Open(l.path)
 	if err != nil {
 		return ""
@@ -101,7 +119,7 @@ func (l *Log) Between(from, to time.Time) string {
 	defer file.Close()
 	data := make([]byte, max(0, end-begin))
 	n, _ := file.ReadAt(data, int64(begin))
-	return LastLines(string(data[:n]))
+	return string(data[:n])
 }
 
 // Close closes the file.

@@ -27,6 +27,8 @@ type PowerLoss struct {
 	Site string
 	// Undone has a sentence for each file and name that has not survived as the node left it.
 	Undone []string
+	// TookOld is as in disk.Loss.
+	TookOld bool
 }
 
 // Powered is a node that can lose power.
@@ -88,7 +90,7 @@ func LosePower(ctx context.Context, nodes ...Powered) ([]PowerLoss, error) {
 		losses[i] = PowerLoss{
 			Node: n.ID, Killed: running[i] && n.Group.Killed(),
 			Writes: loss.Writes, Syncs: loss.Syncs, LostBytes: loss.Bytes, LostFiles: loss.Files,
-			Site: sites[i], Undone: loss.Undone,
+			Site: sites[i], Undone: loss.Undone, TookOld: loss.TookOld,
 		}
 	}
 	return losses, errors.Join(errs...)

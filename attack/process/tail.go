@@ -2,6 +2,7 @@ package process
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"unicode"
@@ -12,6 +13,9 @@ const (
 	tailLines = 20
 	tailBytes = 4 << 10
 )
+
+// colors matches the escape sequences that color a terminal's text.
+var colors = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 // Tail returns the last lines of a file, as LastLines does, or "" if the file cannot be read.
 func Tail(file string) string {
@@ -32,7 +36,7 @@ func Tail(file string) string {
 // LastLines returns the end of a program's output, without the final newline, and without control
 // characters that a terminal would interpret.
 func LastLines(output string) string {
-	output = strings.TrimRightFunc(output, unicode.IsSpace)
+	output = strings.TrimRightFunc(colors.ReplaceAllString(output, ""), unicode.IsSpace)
 	lines := strings.Split(output[max(0, len(output)-tailBytes):], "\n")
 	if len(output) > tailBytes && len(lines) > 1 {
 		lines = lines[1:] // The first line has lost its beginning.

@@ -9,8 +9,7 @@
 // it dialled itself, so that a link is a direction of messages as well, and stalling one is a
 // one-way partition.
 //
-// If each node has its own network namespace, no lookup is needed: ForwardLink serves a listener
-// that only one node can reach.
+// If only one sender can reach a listener, no lookup is needed: ForwardLink serves such a listener.
 //
 // It cannot lose, repeat or reorder single messages, since TCP does not. Where the system does not
 // reveal who connects, all connections to a node count as the link from Outside.

@@ -28,8 +28,8 @@
 //	SANDBOX-3  If the caller dies, even by SIGKILL, the program and all its descendants are killed.
 //	SANDBOX-4  If the machine does not permit the filter, Start fails with ErrUnavailable. The
 //	           program never runs without the filter, unless Config.Unfiltered is set.
-//	SANDBOX-5  An isolated program has a network of its own. The only IP traffic that enters or leaves
-//	           it passes through the sockets and the device of the caller's Network.
+//	SANDBOX-5  An isolated program has a network of its own. The only IP traffic that enters or
+//	           leaves it passes through the sockets and the device of the caller's Network.
 //	SANDBOX-6  When Pause returns nil, no thread of the program or its descendants runs any of its
 //	           own code until Resume.
 //

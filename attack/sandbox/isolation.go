@@ -15,8 +15,8 @@ import (
 // the reason.
 var ErrNoNamespaces = errors.New("user namespaces are not available on this machine")
 
-// Isolation runs a program in new user, network, PID, IPC, UTS and mount namespaces (SANDBOX-5). The
-// program has its own /dev/shm and /proc if the machine permits mounting them. It keeps the
+// Isolation runs a program in new user, network, PID, IPC, UTS and mount namespaces (SANDBOX-5).
+// The program has its own /dev/shm and /proc if the machine permits mounting them. It keeps the
 // caller's user ID, except that root appears as the user nobody, since some servers refuse to run
 // as root.
 type Isolation struct {

@@ -51,7 +51,8 @@ func (s *session) startIsolatedGuard(isolation *Isolation) error {
 	return nil
 }
 
-// requestNamespaces lets the guard set up its namespaces, and returns the device of their interface.
+// requestNamespaces lets the guard set up its namespaces, and returns the device of their
+// interface.
 func requestNamespaces(guard channel, isolation *Isolation) (io.ReadWriteCloser, error) {
 	if err := guard.send(message{Pid: isolation.FirstPID, Interface: isolation.Interface}); err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ const slowWrite = 250 * time.Millisecond
 // client of a node therefore only reads, and the other clients read for a while after a timeout.
 type roles struct {
 	// share is the probability that a step of a writer is a read.
-	share float64
+	share share
 	// mixed disables the rules above, for levels that allow stale reads.
 	mixed bool
 
@@ -40,12 +40,15 @@ type role struct {
 	slow bool
 }
 
+// readShare returns the share of reads for a workload that usually has a given one.
+func readShare(usual float64) share { return share{"reads", usual, 0.01, 0.8} }
+
 // newRoles returns roles with a default share of reads. If the options set the share, all clients
 // are alike.
-func newRoles(o *Options, share float64) *roles {
-	r := &roles{share: vary(o, "reads", share, share/2, 2*share), mixed: o.durable(), clients: map[int]*role{}, perNode: map[int]int{}}
+func newRoles(o *Options, reads share) *roles {
+	r := &roles{share: reads, mixed: o.durable(), clients: map[int]*role{}, perNode: map[int]int{}}
 	if o.Reads > 0 {
-		r.share, r.mixed = o.Reads, true
+		r.share, r.mixed = share{usual: o.Reads}, true
 	}
 	return r
 }
@@ -61,12 +64,12 @@ func (r *roles) of(s Session) *role {
 	return r.clients[s.Client()]
 }
 
-func (r *roles) reads(s Session) bool {
+func (r *roles) reads(s Session, p phase) bool {
 	if c := r.of(s); !r.mixed && (c.reader || c.owed > 0) {
 		c.owed = max(0, c.owed-1)
 		return true
 	}
-	return s.Rand().Float64() < r.share
+	return p.chooses(s, r.share)
 }
 
 // read performs a read.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -16,6 +17,8 @@ import (
 // counter adds to counters and reads them.
 type counter struct {
 	object
+
+	mu   sync.Mutex
 	sums map[string]*sums
 }
 
@@ -52,21 +55,21 @@ func newCounter(o Options) Workload {
 		limit = 500 // every client reads every key at the end
 	}
 	return &counter{
-		object: object{base: base{o, newKeyring(&o, "c", 1, limit)}, model: objects.Counter, read: driver.Count, roles: newRoles(&o, 0.1)},
+		object: newObject(o, newKeyring(&o, "c", vary(&o, "keys", 1, 2, 4), limit), objects.Counter, driver.Count, readShare(0.1)),
 		sums:   map[string]*sums{},
 	}
 }
 
 func (w *counter) Step(ctx context.Context, s Session) {
-	if w.roles.reads(s) {
+	if p := w.mix.next(); w.roles.reads(s, p) {
 		w.roles.read(ctx, s, driver.Op{Kind: driver.Count, Key: w.keys.pick(s.Rand()).name})
 	} else {
-		w.Write(ctx, s)
+		w.Write(ctx, p.spoiling(s), "")
 	}
 }
 
-func (w *counter) Write(ctx context.Context, s Session) Entry {
-	key := w.keys.pick(s.Rand()).name
+func (w *counter) Write(ctx context.Context, s Session, key string) Entry {
+	key = w.keys.orAny(key, s)
 	// Equal additions let the checker decide without a search.
 	delta := int64(1)
 	if w.options.Negative {
@@ -91,10 +94,13 @@ func (w *counter) sumsOf(key string) *sums {
 }
 
 func (w *counter) Final(ctx context.Context, s Session) error {
-	return w.final(ctx, s, func(e *Entry) bool {
+	return w.final(ctx, s, func(e *Entry) int {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return w.sumsOf(e.Op.Key).has(e.Result.Count)
+		if sums := w.sumsOf(e.Op.Key); !sums.has(e.Result.Count) {
+			return int(max(1, sums.lowest-e.Result.Count))
+		}
+		return 0
 	})
 }
 
@@ -125,8 +131,8 @@ func (w *counter) Check(ctx context.Context, run *Run) *Checked {
 			a.failed = append(a.failed, e)
 		}
 	}
-	explain := func(r *Review, entries []Entry) map[string]bool { return w.explainLoss(r, all, finalReads(entries)) }
-	r := w.check(ctx, run, explain, func(f *Finding, key string) { w.suspectRules(f, byKey[key]) })
+	r, entries := w.review(run), w.finals.counted(run)
+	w.checkModel(ctx, r, entries, w.explainLoss(r, all, finalReads(entries)), func(f *Finding, key string) { w.suspectRules(f, byKey[key]) })
 	promise := "for linearizability: each read must return the sum of the additions before it."
 	if w.durable() {
 		promise = "for durability: the final reads of every client must include each acknowledged addition exactly once."

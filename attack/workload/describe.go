@@ -43,6 +43,8 @@ func request(op *driver.Op) string {
 		return text + " from " + op.From + " to " + op.Value
 	case driver.Insert:
 		return "insert " + op.Value + " into " + op.Key
+	case driver.Enqueue:
+		return "enqueue " + op.Value + " into " + op.Key
 	case driver.Add:
 		return fmt.Sprintf("add %d to %s", op.Delta, op.Key)
 	case driver.Txn:
@@ -59,9 +61,9 @@ func request(op *driver.Op) string {
 
 func response(kind driver.Kind, r *driver.Result) string {
 	switch {
-	case kind == driver.Read && !r.Found:
+	case (kind == driver.Read || kind == driver.Dequeue) && !r.Found:
 		return " = none"
-	case kind == driver.Read, kind == counterRead:
+	case kind == driver.Read, kind == driver.Dequeue, kind == counterRead:
 		return " = " + show(r.Value)
 	case kind == driver.Members:
 		return " = " + showList(r.Values)
@@ -154,8 +156,8 @@ func printable(s string) string {
 	}, s)
 }
 
-// nodeList formats distinct nodes, as in "nodes 1, 3".
-func nodeList(nodes []int) string {
+// NodeList formats distinct nodes, as in "nodes 1, 3".
+func NodeList(nodes []int) string {
 	var texts []string
 	for _, n := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
 		texts = append(texts, strconv.Itoa(n))
@@ -174,7 +176,7 @@ func (run *Run) seconds(at int64) string { return fmt.Sprintf("%.2f s", run.sinc
 // IsWrite reports whether an operation may change what later reads return.
 func IsWrite(op *driver.Op) bool {
 	switch op.Kind {
-	case driver.Write, driver.CAS, driver.Insert, driver.Add:
+	case driver.Write, driver.CAS, driver.Insert, driver.Add, driver.Enqueue:
 		return true
 	}
 	return op.Writes || slices.ContainsFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead })
@@ -196,5 +198,6 @@ func countKeys(run *Run) int {
 		}
 	}
 	delete(keys, "")
+	delete(keys, probeKey)
 	return len(keys)
 }

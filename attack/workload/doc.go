@@ -16,4 +16,7 @@
 //	LOAD-5  If a write that the driver reported as failed is observed, the explanation names the
 //	        rule by which the driver decided so.
 //	LOAD-6  A check ends within CheckTimeout, or when its context ends. It is then undecided.
+//	LOAD-7  A request that is invalid on purpose counts as failed whatever its response is, so any
+//	        effect of it is a violation. So is its acknowledgment.
+//	LOAD-8  At the level durable, an incomplete final read counts only after a time without progress.
 package workload

@@ -20,6 +20,12 @@ const Etcd = "etcd"
 // compactionGap is the least time between two compactions.
 const compactionGap = time.Second
 
+// The share of writes that have a random operation beside their put, and that of invalid requests.
+var (
+	compoundShare    = share{"compound writes", 0.9, 0.1, 0.95}
+	etcdInvalidShare = share{"invalid", 0.1, 0.02, 0.4}
+)
+
 // etcdWorkload uses ranges, transactions, compactions, watches and leases. The first client of each
 // node is its keeper, which holds watches and a lease. The others read, write and compact.
 type etcdWorkload struct {
@@ -42,10 +48,12 @@ type etcdWorkload struct {
 	// compacted is the highest revision whose compaction was requested, at the time compactedAt.
 	compacted   int64
 	compactedAt time.Time
+	// surelyCompacted is the highest revision whose compaction was acknowledged.
+	surelyCompacted int64
 }
 
 func newEtcd(o Options) Workload {
-	return &etcdWorkload{base: base{o, newKeyring(&o, "e", 1, 0)}, roles: newRoles(&o, 0.25), keepers: map[int]*keeper{}, pinned: map[int]int64{}}
+	return &etcdWorkload{base: newBase(o, newKeyring(&o, "e", 1, 0)), roles: newRoles(&o, readShare(0.25)), keepers: map[int]*keeper{}, pinned: map[int]int64{}}
 }
 
 func (w *etcdWorkload) locked(do func()) {
@@ -79,17 +87,25 @@ func (w *etcdWorkload) keeperOf(s Session) *keeper {
 }
 
 func (w *etcdWorkload) Step(ctx context.Context, s Session) {
-	g := w.generator(s.Rand())
+	g, p := w.generator(s.Rand()), w.mix.next()
 	if g.Model == nil {
 		w.remember(s.Do(ctx, rangeOp(allKeys())))
 	} else if k := w.keeperOf(s); k != nil {
 		k.step(ctx, g)
-	} else if w.roles.reads(s) {
+	} else if w.roles.reads(s, p) {
 		w.read(ctx, s, g)
 	} else if revision := w.nextCompaction(s.Rand()); revision != 0 {
-		s.Do(ctx, etcdOp(&compaction{Revision: revision, Physical: s.Rand().IntN(2) == 0}, false))
+		w.compact(ctx, s, revision)
+	} else if p.choosesInvalid(s, etcdInvalidShare) {
+		w.sendInvalid(ctx, s)
 	} else {
-		w.write(ctx, s, g)
+		w.write(ctx, s, g, p)
+	}
+}
+
+func (w *etcdWorkload) compact(ctx context.Context, s Session, revision int64) {
+	if e := s.Do(ctx, etcdOp(&compaction{Revision: revision, Physical: s.Rand().IntN(2) == 0}, false)); e.Outcome == history.OK {
+		w.locked(func() { w.surelyCompacted = max(w.surelyCompacted, revision) })
 	}
 }
 
@@ -127,12 +143,12 @@ func (w *etcdWorkload) read(ctx context.Context, s Session, g etcdmodel.Generato
 }
 
 // write puts a unique value, often in one transaction with a random operation.
-func (w *etcdWorkload) write(ctx context.Context, s Session, g etcdmodel.Generator) {
+func (w *etcdWorkload) write(ctx context.Context, s Session, g etcdmodel.Generator, p phase) {
 	op := w.uniquePut(fmt.Sprint("written/", g.Rand.IntN(4)), 0)
 	op.RequestPut.PrevKv = g.Rand.IntN(2) == 0
-	if other := g.Command().Op; other != nil {
+	if other := g.Command().Op; other != nil && p.chooses(s, compoundShare) {
 		w.restrict(other, g.Rand)
-		txn := &etcdpb.RequestOp{RequestTxn: &etcdpb.TxnRequest{Success: []*etcdpb.RequestOp{op, other}}}
+		txn := txnOf(op, other)
 		// The versions of etcd differ in which invalid requests they reject.
 		if etcdmodel.Valid(txn) {
 			op = txn
@@ -146,8 +162,8 @@ func (w *etcdWorkload) uniquePut(key string, lease int64) *etcdpb.RequestOp {
 	return &etcdpb.RequestOp{RequestPut: &etcdpb.PutRequest{Key: []byte(key), Value: []byte("v" + w.keys.value()), Lease: lease}}
 }
 
-// Write implements Writer. It is only called if a write has been acknowledged before.
-func (w *etcdWorkload) Write(ctx context.Context, s Session) Entry {
+// Write implements Writer. All operations of this workload count as being on one key.
+func (w *etcdWorkload) Write(ctx context.Context, s Session, _ string) Entry {
 	return s.Do(ctx, etcdOp(kvRequest{w.uniquePut("written/0", 0)}, true))
 }
 

@@ -1,7 +1,9 @@
 package workload
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -34,6 +36,14 @@ type modelEtcd struct {
 	entries []Entry
 }
 
+var etcdErrors = map[etcdpb.Failure]string{
+	etcdpb.Failure_KEY_NOT_FOUND:   "etcdserver: key not found",
+	etcdpb.Failure_DUPLICATE_KEY:   "etcdserver: duplicate key given in txn request",
+	etcdpb.Failure_LEASE_NOT_FOUND: "etcdserver: requested lease not found",
+	etcdpb.Failure_COMPACTED:       "etcdserver: mvcc: required revision has been compacted",
+	etcdpb.Failure_FUTURE_REVISION: "etcdserver: mvcc: required revision is a future revision",
+}
+
 func (s *modelEtcd) apply(c *etcdpb.Command) *etcdpb.Reply {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,9 +73,19 @@ func (s *modelEtcd) Invoke(_ context.Context, _ string, request, response any, _
 	case *etcdpb.LeaseGrantRequest:
 		c.Grant = request
 	}
-	switch reply := s.apply(&c); {
+	if s.bug == "reads compacted revisions" && c.Compact != nil && c.Compact.Revision != rpc.FutureRevision {
+		return nil
+	}
+	reply := s.apply(&c)
+	if first := c.Op.GetRequestTxn().GetSuccess(); s.bug == "applies half of a transaction" && reply.Failure != etcdpb.Failure_SUCCESS && len(first) > 0 {
+		s.apply(&etcdpb.Command{Op: first[0]})
+	}
+	if s.bug == "invents an error" && c.Op.GetRequestRange() != nil && reply.Revision%50 == 0 {
+		reply.Failure = etcdpb.Failure_KEY_NOT_FOUND
+	}
+	switch {
 	case reply.Failure != etcdpb.Failure_SUCCESS:
-		return driver.Failed(context.Canceled, reply.Failure.String())
+		return errors.New(cmp.Or(etcdErrors[reply.Failure], reply.Failure.String()))
 	case c.Grant != nil:
 		proto.Merge(response.(proto.Message), reply.Leases[0])
 	case c.Op != nil:
@@ -162,10 +182,18 @@ func (s *modelSession) Do(ctx context.Context, op driver.Op) Entry {
 	response, err := op.Custom.(rpc.Request).Perform(ctx, s.server)
 	e := s.Note(op, func() driver.Result { return driver.Result{Custom: response} })
 	if err != nil {
-		e.Outcome, e.Result = history.Failed, driver.Result{}
+		e.Outcome, e.Result, e.Error = history.Failed, driver.Result{}, err.Error()
 		s.server.entries[e.ID-1] = e
 	}
 	return e
+}
+
+func (s *modelSession) Spoil(ctx context.Context, op driver.Op) (Entry, bool) {
+	id := s.Do(ctx, op).ID
+	e := &s.server.entries[id-1]
+	e.Invalid = true
+	e.Result = driver.Result{}
+	return *e, true
 }
 
 func (s *modelSession) Note(op driver.Op, perform func() driver.Result) Entry {
@@ -183,6 +211,10 @@ func TestTheWorkloadEtcdFindsEachBugAndPassesTheModel(t *testing.T) {
 		"compacts deletions": "etcd/watch/missed-deletion",
 		"repeats events":     "etcd/watch/went-back",
 		"reads stale data":   "etcd/revision/stale-read",
+
+		"applies half of a transaction": "etcd/history/failed-write-seen",
+		"reads compacted revisions":     "refusal/accepted",
+		"invents an error":              "etcd/history/wrong-error",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			server := &modelEtcd{bug: bug, began: time.Now(), model: etcdmodel.New(0)}
@@ -205,6 +237,7 @@ func TestTheWorkloadEtcdFindsEachBugAndPassesTheModel(t *testing.T) {
 			if bug == "" {
 				require.Equal(t, verdict.Pass, v.Outcome, v.Reasons)
 				require.Positive(t, v.Evidence.Count("etcd leases expired"))
+				require.Greater(t, v.Evidence.Count("etcd errors checked"), int64(50))
 				return
 			}
 			require.NotEmpty(t, v.Violations, bug)
@@ -225,13 +258,13 @@ func TestAKeeperThatWasHeldUpKeepsItsStandingWatch(t *testing.T) {
 		defer func() { k.standing.stream.close() }()
 		first := k.standing
 
-		w.Write(t.Context(), session)
+		w.Write(t.Context(), session, "")
 		time.Sleep(2 * watchLife)
 		k.keepStanding(t.Context())
 		require.Equal(t, 1, first.events)
 		require.Same(t, first, k.standing, "the event may have arrived long ago")
 
-		w.Write(t.Context(), session)
+		w.Write(t.Context(), session, "")
 		time.Sleep(keeperPause)
 		k.keepStanding(t.Context())
 		require.NotSame(t, first, k.standing, "a watch that keeps up is replaced")

@@ -17,10 +17,11 @@ import (
 func (w *etcdWorkload) Check(_ context.Context, run *Run) *Checked {
 	r := NewReview(run)
 	r.requireWritesAndFinalReads()
-	const promise = "against etcd's guarantees: one order of revisions, linearizable reads, watches without gaps or repetitions, and leases that last while they are renewed."
+	const promise = "against etcd's guarantees: one order of revisions, linearizable reads, errors that have their cause, watches without gaps or repetitions, and leases that last while they are renewed."
 	if w.start == nil {
 		return r.Checked("No read succeeded, so nothing was checked " + promise)
 	}
+	r.checkRefusals(0)
 	checkRevisions(r)
 	result := etcdcheck.Check(w.history(run))
 	for _, f := range result.Findings {
@@ -36,6 +37,7 @@ func (w *etcdWorkload) Check(_ context.Context, run *Run) *Checked {
 		// Watches and leases go wrong without any help from a torn file.
 		r.Add(Finding{Oracle: Etcd, Aspect: f.Aspect, Message: fmt.Sprintf("%.1500s", f.Message), Entries: r.entries(ids), stale: !strings.HasPrefix(f.Aspect, "history/")})
 	}
+	checkErrors(r, result.Model)
 	if result.Unchecked > 0 && len(r.findings) == 0 {
 		r.Undecided("no watch has received revision %d, so %s could not be checked", result.Model.Revision()+1, plural.Of(result.Unchecked, "response"))
 	}
@@ -50,7 +52,8 @@ func (w *etcdWorkload) history(run *Run) *etcdcheck.History {
 	h := &etcdcheck.History{Start: w.start, Compacted: w.compacted}
 	for i := range run.Entries {
 		e := &run.Entries[i]
-		if request, ok := e.Op.Custom.(kvRequest); ok {
+		// An invalid request that was accepted has been reported, and has no response.
+		if request, ok := e.Op.Custom.(kvRequest); ok && !(e.Invalid && e.Outcome == history.OK) {
 			response, _ := e.Result.Custom.(kvResponse)
 			h.Calls = append(h.Calls, etcdcheck.Call{ID: e.ID, Op: request.RequestOp, Outcome: e.Outcome, Response: response.ResponseOp})
 		}

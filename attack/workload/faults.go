@@ -27,7 +27,7 @@ func (f *fault) name() string {
 	case len(f.nodes) == 0:
 		return "the " + f.kind
 	}
-	return "the " + f.kind + " of " + nodeList(f.nodes)
+	return "the " + f.kind + " of " + NodeList(f.nodes)
 }
 
 // faultsAround returns the faults that were active at some time of a period, the last fault that
@@ -124,25 +124,45 @@ const logLead = 5 * time.Second
 
 // logs returns what the nodes of a finding have printed before it showed. For lost writes, that is
 // the time around their acknowledgment.
-func (run *Run) logs(f *Finding) (logs []report.RunLog) {
+func (run *Run) logs(f *Finding) []report.RunLog {
 	var at int64
 	for i := range f.Entries {
 		if e := &f.Entries[i]; !e.Final || at == 0 {
 			at = max(at, e.ReturnTime)
 		}
 	}
-	from, to := time.Unix(0, at).Add(-logLead), time.Unix(0, at)
 	if f.intact != 0 {
-		from, to = time.Unix(0, f.intact).Add(-logLead), time.Unix(0, f.intact).Add(logLead)
+		return run.logsBetween(f.nodes(), f.intact-int64(logLead), f.intact+int64(logLead))
 	}
-	for _, node := range f.nodes() {
-		if run.Output == nil {
-			break
+	return run.logsBetween(f.nodes(), at-int64(logLead), at)
+}
+
+// logsBetween returns what some nodes have printed in a period. The logs of the nodes that were
+// under a fault in that period, or else under the last fault before it, come first.
+func (run *Run) logsBetween(nodes []int, from, to int64) (logs []report.RunLog) {
+	if run.Output == nil {
+		return nil
+	}
+	shown := map[int]bool{}
+	show := func(node int, remark string, from int64) {
+		lines := run.Output(node, time.Unix(0, from), time.Unix(0, to))
+		if !shown[node] && (lines != "" || remark != "") {
+			shown[node] = true
+			title := fmt.Sprintf("The log of node %d%s, up to %s", node, remark, run.seconds(to))
+			logs = append(logs, report.RunLog{Title: title, Lines: cmp.Or(lines, "The node has printed nothing.")})
 		}
-		if lines := run.Output(node, from, to); lines != "" {
-			title := fmt.Sprintf("The log of node %d, up to %s", node, run.seconds(to.UnixNano()))
-			logs = append(logs, report.RunLog{Title: title, Lines: lines})
+	}
+	faults, previous, _ := run.faultsAround(from, to)
+	if len(faults) == 0 && previous != nil {
+		faults = append(faults, *previous)
+	}
+	for _, f := range slices.Backward(faults) {
+		for _, node := range f.nodes {
+			show(node, ", which was under the "+f.kind, 0) // A killed node has been silent since.
 		}
+	}
+	for _, node := range nodes {
+		show(node, "", from)
 	}
 	return logs
 }

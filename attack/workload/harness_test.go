@@ -37,7 +37,8 @@ type world struct {
 	mu     sync.Mutex
 	run    Run
 	events int64
-	serve  server
+	// spoil, if it is not nil, gets the invalid requests.
+	serve, spoil server
 	// pause is how long Critical stops the first client that calls it during the fault.
 	pause time.Duration
 }
@@ -95,6 +96,22 @@ func (s *session) Do(_ context.Context, op driver.Op) Entry {
 	})
 }
 
+func (s *session) Spoil(_ context.Context, op driver.Op) (Entry, bool) {
+	if s.spoil == nil {
+		return Entry{}, false
+	}
+	e := s.record(op, func() (driver.Result, error) {
+		s.travel()
+		_, err := s.spoil(s, op)
+		return driver.Result{}, err
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e.Invalid = true
+	s.run.Entries[e.ID-1] = e
+	return e, true
+}
+
 func (s *session) Note(op driver.Op, perform func() driver.Result) Entry {
 	return s.record(op, func() (driver.Result, error) { return perform(), nil })
 }
@@ -122,11 +139,16 @@ type outcome struct {
 // attack runs a workload against a server, checks the history and writes the report.
 func attack(t *testing.T, o Options, serve server) *outcome {
 	t.Helper()
+	return attackWithInvalid(t, o, serve, nil)
+}
+
+func attackWithInvalid(t *testing.T, o Options, serve, spoil server) *outcome {
+	t.Helper()
 	w, err := New(o)
 	require.NoError(t, err)
 	out := &outcome{workload: w, dir: t.TempDir()}
 	synctest.Test(t, func(t *testing.T) {
-		all := &world{serve: serve, pause: 500 * time.Millisecond, run: Run{Began: time.Now(), Nodes: 3, Clients: 6, Events: oneFault(time.Now())}}
+		all := &world{serve: serve, spoil: spoil, pause: 500 * time.Millisecond, run: Run{Began: time.Now(), Nodes: 3, Clients: 6, Events: oneFault(time.Now())}}
 		var sessions []*session
 		var clients sync.WaitGroup
 		for c := range all.run.Clients {

@@ -90,6 +90,14 @@ func (r *keyring) pick(random *rand.Rand) activeKey {
 	return r.active[random.IntN(len(r.active))]
 }
 
+// orAny returns a key, or else a random one that is in use.
+func (r *keyring) orAny(key string, s Session) string {
+	if key != "" {
+		return key
+	}
+	return r.pick(s.Rand()).name
+}
+
 // shuffled returns the keys that are in use, in a random order.
 func (r *keyring) shuffled(random *rand.Rand) []string {
 	r.mu.Lock()

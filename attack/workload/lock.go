@@ -48,7 +48,8 @@ type heldLock struct {
 
 func newLock(o Options) Workload {
 	return &lock{
-		base: base{o, newKeyring(&o, "m", 1, 0)}, hold: cmp.Or(o.Hold, DefaultHold),
+		base:      newBase(o, newKeyring(&o, "m", 1, 0)),
+		hold:      cmp.Or(o.Hold, vary(&o, "hold", DefaultHold, DefaultHold/10, 5*DefaultHold)),
 		resources: map[string]*resource{}, held: map[int]*heldLock{},
 	}
 }
@@ -121,6 +122,9 @@ func (w *lock) criticalSection(ctx context.Context, s Session, key string, token
 		value, r.token = r.value, max(r.token, token)
 		return driver.Result{Found: true, Value: strconv.FormatInt(value, 10)}
 	})
+	if w.mix.next().choosesInvalid(s, invalidShare) {
+		s.Spoil(ctx, driver.Op{Kind: driver.Release, Key: key}) // The client must still hold the lock.
+	}
 	s.Critical(ctx)
 	sleep.For(ctx, w.hold/2+time.Duration(s.Rand().Int64N(int64(w.hold))))
 	access(driver.Op{Kind: counterWrite, Key: key, Value: strconv.FormatInt(value+1, 10)}, func(r *resource) driver.Result {

@@ -64,6 +64,13 @@ func (w *lock) Check(ctx context.Context, run *Run) *Checked {
 	r, locks := NewReview(run), sectionsOf(run)
 	all := slices.Concat(locks...)
 	requireHolders(r, all)
+	turnedAway := 0
+	for i := range run.Entries {
+		if e := &run.Entries[i]; e.Op.Kind == driver.Acquire && e.Outcome == history.OK && !e.Result.Applied {
+			turnedAway++
+		}
+	}
+	r.checkRefusals(turnedAway)
 	overlapping := 0
 	for _, sections := range locks {
 		if ctx.Err() != nil {

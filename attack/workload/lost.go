@@ -26,6 +26,10 @@ type observation struct {
 type loss struct {
 	// stale is set if a write also counts when only some of the final reads lack it.
 	stale bool
+	// waited is how long such reads were repeated without progress.
+	waited time.Duration
+	// doubtful is the number of the lost writes that other operations may explain.
+	doubtful int
 	// keys collects the keys of the writes that count.
 	keys map[string]bool
 
@@ -68,11 +72,17 @@ func (l *loss) look(write *Entry, key, value string, finals []observation) {
 
 func (l *loss) report(r *Review) {
 	if n := len(l.lost.writes); n > 0 {
-		r.Add(l.lost.finding(r.run, "lost-writes", fmt.Sprintf("%d of %d acknowledged writes were lost", n, l.total)))
+		message := fmt.Sprintf("%d of %d acknowledged writes were lost", n-l.doubtful, l.total)
+		if l.doubtful > 0 {
+			message = fmt.Sprintf("at least %s: %d are missing, and dequeues with unknown outcomes may have taken %d", message, n, l.doubtful)
+		}
+		r.Add(l.lost.finding(r.run, "lost-writes", message))
 	}
 	if n := len(l.partial.writes); n > 0 {
-		r.Add(l.partial.finding(r.run, "diverged", fmt.Sprintf("%d of %d acknowledged writes are missing from final reads through %s, "+
-			"although other final reads have them", n, l.total, nodeList(l.partial.nodes))))
+		f := l.partial.finding(r.run, "diverged", fmt.Sprintf("%d of %d acknowledged writes are missing from final reads through %s, "+
+			"although other final reads have them", n, l.total, NodeList(l.partial.nodes)))
+		f.Details = append(f.Details, fmt.Sprintf("Those reads made no progress for %v. If a replica needs longer to catch up, raise settle.", l.waited))
+		r.Add(f)
 	}
 }
 
@@ -117,7 +127,7 @@ func (run *Run) describeBurst(writes []*Entry) string {
 	if run.seconds(from) != run.seconds(to) {
 		when = "from " + run.seconds(from) + " to " + run.seconds(to)
 	}
-	text := fmt.Sprintf("%s acknowledged through %s %s", plural.Of(len(writes), "write"), nodeList(nodes), when)
+	text := fmt.Sprintf("%s acknowledged through %s %s", plural.Of(len(writes), "write"), NodeList(nodes), when)
 	during, _, next := run.faultsAround(from, to)
 	// A fault is recorded a little before it takes effect, so the last writes before a crash may be
 	// acknowledged after its recorded beginning.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -30,9 +28,13 @@ const (
 )
 
 const (
-	// DefaultSettle and DefaultHold are the defaults of Options.Settle and Options.Hold.
+	// DefaultSettle is the default of Options.Settle, and CatchUp its default for writes that another
+	// node has. CatchUp is longer than the time that common failover managers need to turn an old
+	// primary into a replica.
 	DefaultSettle = 10 * time.Second
-	DefaultHold   = 20 * time.Millisecond
+	CatchUp       = 30 * time.Second
+	// DefaultHold is the usual value of Options.Hold.
+	DefaultHold = 20 * time.Millisecond
 	// CheckTimeout bounds the check of a history.
 	CheckTimeout = 2 * time.Minute
 
@@ -47,7 +49,7 @@ type definition struct {
 	aliases map[string]string
 	// required and optional are the kinds that Options.Operations must and may list.
 	required, optional []driver.Kind
-	// build gets valid options, with Expect, Operations and Settle filled in.
+	// build gets valid options, with Expect and Operations filled in.
 	build func(Options) Workload
 }
 
@@ -55,11 +57,15 @@ var objectAliases = map[string]string{string(consistency.Eventual): Durable, str
 
 var definitions = []definition{
 	{
-		name: "register", levels: []string{Linearizable}, aliases: map[string]string{string(consistency.StrictSerializable): Linearizable},
+		name: "register", levels: []string{Linearizable, Durable}, aliases: objectAliases,
 		required: []driver.Kind{driver.Read, driver.Write}, optional: []driver.Kind{driver.CAS}, build: newRegister,
 	},
 	{name: "set", levels: []string{Linearizable, Sessions, Durable}, aliases: objectAliases, required: []driver.Kind{driver.Insert, driver.Members}, build: newSet},
 	{name: "counter", levels: []string{Linearizable, Durable}, aliases: objectAliases, required: []driver.Kind{driver.Add, driver.Count}, build: newCounter},
+	{
+		name: "queue", levels: []string{Linearizable, Durable}, aliases: map[string]string{"fifo": Linearizable, "at-least-once": Durable},
+		required: []driver.Kind{driver.Enqueue, driver.Dequeue}, build: newQueue,
+	},
 	{
 		name: "list-append", levels: isolationLevels(), aliases: map[string]string{Linearizable: string(consistency.StrictSerializable)},
 		required: []driver.Kind{driver.Txn}, build: newTransactions,
@@ -111,7 +117,6 @@ func New(o Options) (Workload, error) {
 	if err := o.validate(); err != nil {
 		return nil, driver.Within(err, "workload")
 	}
-	o.Settle = cmp.Or(o.Settle, DefaultSettle)
 	return d.build(o), nil
 }
 
@@ -190,6 +195,17 @@ func (o *Options) validate() error {
 type base struct {
 	options Options
 	keys    *keyring
+	mix     *mix
+}
+
+func newBase(o Options, keys *keyring) base {
+	return base{options: o, keys: keys, mix: newMix(&o)}
+}
+
+// AllowsStaleReads reports whether a workload checks only its final reads for lost writes.
+func AllowsStaleReads(w Workload) bool {
+	builtIn, ok := w.(interface{ durable() bool })
+	return ok && builtIn.durable()
 }
 
 func (b *base) Name() string { return b.options.Name }
@@ -200,16 +216,6 @@ func (b *base) durable() bool { return b.options.durable() }
 
 // durable reports whether reads may be stale until the final reads.
 func (o *Options) durable() bool { return o.Expect == Durable || o.Expect == Sessions }
-
-// vary returns the usual value of a property of the workload's shape for half of the seeds, and
-// else one of the others.
-func vary[T any](o *Options, property string, usual T, others ...T) T {
-	random := rand.New(rand.NewPCG(o.Seed, uint64(crc32.ChecksumIEEE([]byte(property)))))
-	if o.Seed == 0 || random.IntN(2) == 0 {
-		return usual
-	}
-	return others[random.IntN(len(others))]
-}
 
 // probeKey is the key of probes, which no workload writes.
 const probeKey = "probe"

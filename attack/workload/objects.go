@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/consistency"
@@ -14,93 +12,59 @@ import (
 	"github.com/holdfastdb/holdfast/checker/objects"
 )
 
-// object has what the workloads set and counter have in common.
+// object has what the workloads set, counter and queue have in common.
 type object struct {
 	base
-	model objects.Model
-	read  driver.Kind
-	roles *roles
+	model  objects.Model
+	read   driver.Kind
+	roles  *roles
+	finals *settler
+}
 
-	mu sync.Mutex
-	// unsettled has the IDs of incomplete final reads that could not be repeated for long enough.
-	unsettled []int
+func newObject(o Options, keys *keyring, model objects.Model, read driver.Kind, reads share) object {
+	return object{base: newBase(o, keys), model: model, read: read, roles: newRoles(&o, reads), finals: newSettler(&o)}
 }
 
 func (w *object) Probe() driver.Op { return driver.Op{Kind: w.read, Key: probeKey} }
 
-// final makes the final reads of a client. At the level durable, it repeats a read that is not
-// complete until Options.Settle has passed since the client's first incomplete read.
-func (w *object) final(ctx context.Context, s Session, complete func(*Entry) bool) error {
+// final makes the final reads of a client. At the level durable, lack returns the number of writes
+// that a read lacks.
+func (w *object) final(ctx context.Context, s Session, lack func(*Entry) int) error {
 	if !w.durable() {
 		return readAll(ctx, s, w.keys, w.read)
 	}
-	var deadline time.Time
-	for _, key := range w.keys.every() {
-		for b := (backoff{}); ; {
-			last := !deadline.IsZero() && !time.Now().Before(deadline)
-			e, err := Retry(ctx, s, driver.Op{Kind: w.read, Key: key})
-			if err != nil {
-				return err
-			}
-			if last || complete(&e) {
-				break
-			}
-			if deadline.IsZero() {
-				deadline = time.Now().Add(w.options.Settle)
-			}
-			b.delay = min(b.delay, time.Until(deadline)/2)
-			if !b.wait(ctx) {
-				w.mu.Lock()
-				defer w.mu.Unlock()
-				w.unsettled = append(w.unsettled, e.ID)
-				return fmt.Errorf("%s was still incomplete when the time for final reads ended, before settle (%v) had passed: raise ready",
-					request(&e.Op), w.options.Settle)
-			}
-		}
-	}
-	return nil
-}
-
-// counted returns the entries that the check uses. Of the final reads of a key by a client, only
-// the last one counts.
-func (w *object) counted(run *Run) []Entry {
-	type reader struct {
-		client int
-		key    string
-	}
-	last := map[reader]int{}
-	for i := range run.Entries {
-		if e := &run.Entries[i]; e.Final {
-			last[reader{e.Client, e.Op.Key}] = e.ID
-		}
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(run.Entries), func(e Entry) bool {
-		return e.Final && (last[reader{e.Client, e.Op.Key}] != e.ID || slices.Contains(w.unsettled, e.ID))
+	return w.finals.readAll(ctx, slices.Values(w.keys.every()), func(key string) (Entry, int, error) {
+		e, err := Retry(ctx, s, driver.Op{Kind: w.read, Key: key})
+		return e, lack(&e), err
 	})
 }
 
-// check checks a history. explain adds the findings that the workload can describe better than the
-// checker, and returns their keys. amend completes a finding of the checker.
-func (w *object) check(ctx context.Context, run *Run, explain func(*Review, []Entry) map[string]bool, amend func(*Finding, string)) *Review {
+// review begins the check of a history.
+func (w *object) review(run *Run) *Review {
+	r := NewReview(run)
+	r.level = consistency.StrictSerializable
+	if w.durable() {
+		r.level = consistency.Eventual
+	}
+	r.requireWritesAndFinalReads(w.finals.unsettled...)
+	r.checkRefusals(0)
+	return r
+}
+
+// checkModel checks entries against the model. It leaves out the keys whose findings the workload
+// has described better than the checker can. amend completes a finding of the checker.
+func (w *object) checkModel(ctx context.Context, r *Review, entries []Entry, explained map[string]bool, amend func(*Finding, string)) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
-	r, entries := NewReview(run), w.counted(run)
-	r.level = consistency.StrictSerializable
 	flags := "--model " + string(w.model)
 	if w.durable() {
-		r.level, flags = consistency.Eventual, flags+" --consistency eventual"
+		flags += " --consistency eventual"
 	}
-	w.mu.Lock()
-	r.requireWritesAndFinalReads(w.unsettled...)
-	w.mu.Unlock()
-	r.History(jepsenFile, flags, func(to io.Writer) error { return writeJepsen(to, run, entries, objectEvent) })
-	explained := explain(r, entries)
+	r.History(jepsenFile, flags, func(to io.Writer) error { return writeJepsen(to, r.run, entries, objectEvent) })
 	result, err := objects.CheckContext(ctx, w.model, objectOperations(entries), objects.Options{Consistency: r.level})
 	if err != nil {
 		r.Undecided("the history is malformed: %v", err)
-		return r
+		return
 	}
 	r.Case.Undecided = append(r.Case.Undecided, result.Case().Undecided...)
 	durable := len(result.Findings) > 0 && len(result.Undecided) == 0
@@ -120,7 +84,6 @@ func (w *object) check(ctx context.Context, run *Run, explain func(*Review, []En
 	if durable {
 		r.satisfy(consistency.Eventual, "The final reads are complete, so the history still satisfies `expect: durable`.")
 	}
-	return r
 }
 
 // oracleDurability is the name of the check at the level durable, and of lost writes at any level.
@@ -135,6 +98,7 @@ func (w *object) oracle() string {
 
 var objectActions = map[driver.Kind]objects.Action{
 	driver.Insert: objects.Insert, driver.Members: objects.Members, driver.Add: objects.Add, driver.Count: objects.Count,
+	driver.Enqueue: objects.Enqueue, driver.Dequeue: objects.Dequeue,
 }
 
 // objectOperations converts entries, without those that neither had an effect nor observed one.
@@ -142,7 +106,8 @@ func objectOperations(entries []Entry) []objects.Operation {
 	var ops []objects.Operation
 	for i := range entries {
 		e := &entries[i]
-		if e.Outcome == history.Failed || e.Outcome == history.Unknown && !IsWrite(&e.Op) {
+		changes := IsWrite(&e.Op) || e.Op.Kind == driver.Dequeue
+		if e.Outcome == history.Failed || e.Outcome == history.Unknown && !changes {
 			continue
 		}
 		op := objects.Operation{
@@ -154,6 +119,8 @@ func objectOperations(entries []Entry) []objects.Operation {
 			op.Values = e.Result.Values
 		case driver.Count:
 			op.Number = e.Result.Count
+		case driver.Dequeue:
+			op.Value, op.Yes = e.Result.Value, e.Result.Found
 		}
 		ops = append(ops, op)
 	}
@@ -169,6 +136,13 @@ func objectEvent(e *Entry) (f string, argument, result any) {
 		return "add", e.Op.Delta, e.Op.Delta
 	case driver.Count:
 		return "read", nil, e.Result.Count
+	case driver.Enqueue:
+		return "enqueue", e.Op.Value, e.Op.Value
+	case driver.Dequeue:
+		if e.Result.Found {
+			result = e.Result.Value
+		}
+		return "dequeue", nil, result
 	}
 	return "read", nil, append([]string{}, e.Result.Values...)
 }

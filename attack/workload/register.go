@@ -20,22 +20,41 @@ const (
 	enoughRefusals = 50
 )
 
+// The shares of cas among the writes, and of writes that get a key of their own.
+var (
+	casShare    = share{"cas", 0.5, 0.05, 0.95}
+	singleShare = share{"single keys", 1.0 / 32, 0.02, 0.3}
+)
+
 // register reads, writes and swaps a few registers.
 type register struct {
 	base
 	roles *roles
 	cas   bool
+	// writes and finals are used at the level durable.
+	writes *registerWrites
+	finals *settler
 }
 
 func newRegister(o Options) Workload {
-	return &register{base: base{o, newKeyring(&o, "r", vary(&o, "keys", 3, 1, 6), 100)}, roles: newRoles(&o, 0.2), cas: slices.Contains(o.Operations, driver.CAS)}
+	limit := 100
+	if o.durable() {
+		limit = 8 // Only the loss of a key's last write can be seen.
+	}
+	return &register{
+		base:   newBase(o, newKeyring(&o, "r", vary(&o, "keys", 3, 1, 2, 6, 12), limit)),
+		roles:  newRoles(&o, readShare(0.2)),
+		cas:    slices.Contains(o.Operations, driver.CAS),
+		writes: newRegisterWrites(),
+		finals: newSettler(&o),
+	}
 }
 
 func (w *register) Probe() driver.Op { return driver.Op{Kind: driver.Read, Key: probeKey} }
 
 func (w *register) Step(ctx context.Context, s Session) {
-	key := w.keys.pick(s.Rand())
-	if w.roles.reads(s) {
+	key, p := w.keys.pick(s.Rand()), w.mix.next()
+	if w.roles.reads(s, p) {
 		// A damaged value must not become the condition of a cas, which is a decimal integer.
 		if e := w.roles.read(ctx, s, driver.Op{Kind: driver.Read, Key: key.name}); e.Outcome == history.OK && e.Result.Found && isDecimal(e.Result.Value) {
 			w.keys.saw(key.name, e.Result.Value)
@@ -43,23 +62,39 @@ func (w *register) Step(ctx context.Context, s Session) {
 		return
 	}
 	op := driver.Op{Kind: driver.Write, Key: key.name, Value: w.keys.value()}
-	// A write that is lost on a busy key is usually overwritten before anybody misses it. So some
-	// writes get a key of their own, as do those of a client whose node seems to be in trouble.
-	if w.options.Keys == 0 && w.options.KeyName == nil && (w.roles.of(s).slow || s.Rand().IntN(32) == 0) {
+	mayAddKeys := w.options.Keys == 0 && w.options.KeyName == nil
+	switch {
+	case mayAddKeys && (w.roles.of(s).slow || p.chooses(s, singleShare)):
+		// A write that is lost on a busy key is usually overwritten before anybody misses it. So some
+		// writes get a key of their own, as do those of a client whose node seems to be in trouble.
 		op.Key = w.keys.single()
-	} else if w.cas && key.latest != "" && s.Rand().IntN(2) == 0 {
+	case w.cas && p.chooses(s, invalidShare):
+		op.Kind, op.From = driver.CAS, w.keys.value() // Nobody writes that value.
+	case w.cas && key.latest != "" && p.chooses(s, casShare):
 		op.Kind, op.From = driver.CAS, key.latest
 	}
-	if e := w.roles.write(ctx, s, w.keys, op); e.AcknowledgedWrite() {
-		w.keys.saw(key.name, op.Value)
-	}
+	w.write(ctx, p.spoiling(s), op)
 }
 
-func (w *register) Write(ctx context.Context, s Session) Entry {
-	return w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Write, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()})
+func (w *register) Write(ctx context.Context, s Session, key string) Entry {
+	return w.write(ctx, s, driver.Op{Kind: driver.Write, Key: w.keys.orAny(key, s), Value: w.keys.value()})
+}
+
+func (w *register) write(ctx context.Context, s Session, op driver.Op) Entry {
+	e := w.roles.write(ctx, s, w.keys, op)
+	if e.AcknowledgedWrite() {
+		w.keys.saw(op.Key, op.Value)
+	}
+	if w.durable() {
+		w.writes.add(e)
+	}
+	return e
 }
 
 func (w *register) Final(ctx context.Context, s Session) error {
+	if w.durable() {
+		return w.settle(ctx, s)
+	}
 	return readAll(ctx, s, w.keys, driver.Read)
 }
 
@@ -68,8 +103,12 @@ func (w *register) Check(ctx context.Context, run *Run) *Checked {
 	defer cancel()
 	r := NewReview(run)
 	r.level = consistency.StrictSerializable
-	r.requireWritesAndFinalReads()
+	r.requireWritesAndFinalReads(w.finals.unsettled...)
 	requireAppliedCAS(r)
+	r.checkRefusals(checkImpossibleCAS(r))
+	if w.durable() {
+		return w.checkDurable(r)
+	}
 	h := registerHistory(run)
 	if r.useHistory(h, "") {
 		result := linear.CheckContext(ctx, h, linear.Options{MaxFindings: maxFindings})
@@ -80,11 +119,15 @@ func (w *register) Check(ctx context.Context, run *Run) *Checked {
 			r.Case.Undecided = append(r.Case.Undecided, result.Case().Undecided...)
 		}
 	}
+	if len(r.findings) == 0 {
+		checkNeedlessRefusal(r)
+	}
 	return r.Checked(fmt.Sprintf("Checked %s on %s for linearizability: each operation must take effect at one instant "+
 		"between its call and its response.", plural.Of(len(run.Entries), "operation"), plural.Of(countKeys(run), "register")))
 }
 
-// requireAppliedCAS makes a run inconclusive if no cas applies, since refusals are not checked.
+// requireAppliedCAS makes a run inconclusive if no cas applies, since most refusals cannot be
+// checked.
 func requireAppliedCAS(r *Review) {
 	answered, applied := 0, 0
 	for i := range r.run.Entries {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/plural"
@@ -61,6 +62,7 @@ type Review struct {
 
 	run      *Run
 	findings []Finding
+	facts    []report.Fact
 	// omitted is the number of findings beyond maxFindings.
 	omitted          int
 	level, satisfies consistency.Level
@@ -97,9 +99,11 @@ func (r *Review) Add(f Finding) {
 	f.Details = slices.Clone(f.Details)
 	for i := range f.Entries {
 		switch e := &f.Entries[i]; {
+		case e.Outcome == history.Failed && e.Invalid:
+			f.Details = append(f.Details, fmt.Sprintf("Operation %d was invalid on purpose, so it must have no effect. %s", e.ID, pastInvalidWrites))
 		case e.Outcome == history.Failed && IsWrite(&e.Op):
 			f.Details = append(f.Details, fmt.Sprintf("Operation %d counts as failed%s", e.ID, doubt(e.Rule)))
-		case e.Outcome == history.OK && e.Op.Kind == driver.CAS && !e.Result.Applied:
+		case e.Outcome == history.OK && e.Op.Kind == driver.CAS && !e.Result.Applied && f.Oracle != oracleRefusal:
 			f.Details = append(f.Details, fmt.Sprintf("Operation %d counts as failed%s", e.ID, doubt(notApplied)))
 		}
 	}
@@ -140,7 +144,7 @@ func (r *Review) requireWritesAndFinalReads(ignored ...int) {
 		switch e := &r.run.Entries[i]; {
 		case e.Final:
 			finished[e.Client] = e.Outcome == history.OK && !slices.Contains(ignored, e.ID)
-		case e.Healed:
+		case e.Healed, e.Invalid:
 		case e.AcknowledgedWrite():
 			writes++
 		case IsWrite(&e.Op) && e.Error != "":
@@ -174,7 +178,7 @@ func (r *Review) entries(ids []history.OpID) (found []Entry) {
 
 // Checked ends the review. The summary says what was checked, and what a pass means.
 func (r *Review) Checked(summary string) *Checked {
-	c := &Checked{Case: r.Case, Summary: summary, Consistency: r.level, Satisfies: r.satisfies}
+	c := &Checked{Case: r.Case, Summary: summary, Facts: r.facts, Consistency: r.level, Satisfies: r.satisfies}
 	if len(r.findings) > 0 && r.weaker != "" {
 		r.findings[0].Details = append(r.findings[0].Details, r.weaker)
 	}
@@ -219,8 +223,11 @@ func (r *Review) row(w io.Writer, e *Entry) {
 }
 
 func (r *Review) text(e *Entry) string {
-	if e.Final {
+	switch {
+	case e.Final:
 		return "final " + r.Describe(e)
+	case e.Invalid:
+		return "invalid " + r.Describe(e)
 	}
 	return r.Describe(e)
 }

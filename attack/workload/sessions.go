@@ -17,6 +17,9 @@ func checkSessions(r *Review) {
 	reported := map[string]bool{}
 	for i := range r.run.Entries {
 		e := &r.run.Entries[i]
+		if e.Invalid && e.refused() {
+			continue // That is the response that the request asks for.
+		}
 		if e.Outcome != history.OK || known[e.Client] == nil {
 			known[e.Client] = map[string]map[string]*Entry{}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -14,6 +15,8 @@ import (
 // set inserts unique values into sets, and reads their members.
 type set struct {
 	object
+
+	mu sync.Mutex
 	// expected has the values that the final reads of each key must contain, at the level durable.
 	expected map[string]map[string]bool
 }
@@ -21,29 +24,29 @@ type set struct {
 func newSet(o Options) Workload {
 	// Each read returns a whole set, so sets that are read all the time are kept small. At the level
 	// durable there are only final reads.
-	limit, reads := 100, 0.1
+	limit, reads := 100, readShare(0.1)
 	switch o.Expect {
 	case Durable:
-		limit, reads = 5000, 0
+		limit, reads = 5000, share{}
 	case Sessions:
-		limit, reads = 200, 0.4
+		limit, reads = 200, readShare(0.4)
 	}
 	return &set{
-		object:   object{base: base{o, newKeyring(&o, "s", vary(&o, "keys", 1, 2, 4), limit)}, model: objects.Set, read: driver.Members, roles: newRoles(&o, reads)},
+		object:   newObject(o, newKeyring(&o, "s", vary(&o, "keys", 1, 2, 4, 8), limit), objects.Set, driver.Members, reads),
 		expected: map[string]map[string]bool{},
 	}
 }
 
 func (w *set) Step(ctx context.Context, s Session) {
-	if !w.roles.reads(s) {
-		w.Write(ctx, s)
+	if p := w.mix.next(); !w.roles.reads(s, p) {
+		w.Write(ctx, p.spoiling(s), "")
 	} else if e := w.roles.read(ctx, s, driver.Op{Kind: driver.Members, Key: w.keys.pick(s.Rand()).name}); e.Outcome == history.OK {
 		w.expect(e.Op.Key, e.Result.Values...)
 	}
 }
 
-func (w *set) Write(ctx context.Context, s Session) Entry {
-	e := w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Insert, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()})
+func (w *set) Write(ctx context.Context, s Session, key string) Entry {
+	e := w.roles.write(ctx, s, w.keys, driver.Op{Kind: driver.Insert, Key: w.keys.orAny(key, s), Value: w.keys.value()})
 	if e.Outcome == history.OK {
 		w.expect(e.Op.Key, e.Op.Value)
 	}
@@ -65,23 +68,24 @@ func (w *set) expect(key string, values ...string) {
 }
 
 func (w *set) Final(ctx context.Context, s Session) error {
-	return w.final(ctx, s, func(e *Entry) bool {
+	return w.final(ctx, s, func(e *Entry) (lack int) {
 		found := setOf(e.Result.Values)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for v := range w.expected[e.Op.Key] {
 			if !found[v] {
-				return false
+				lack++
 			}
 		}
-		return true
+		return lack
 	})
 }
 
 func (w *set) Check(ctx context.Context, run *Run) *Checked {
 	finals := finalReads(run.Entries)
-	r := w.check(ctx, run, w.explain, func(f *Finding, key string) { explainStaleSet(f, finals[key]) })
-	promise := "for linearizability: each read must return the values that were inserted before it, and no others."
+	r, entries := w.review(run), w.finals.counted(run)
+	w.checkModel(ctx, r, entries, w.explain(r, entries), func(f *Finding, key string) { explainStaleSet(f, finals[key]) })
+	promise := "for linearizability: each read must return the values that were inserted before it, each of them once, and no others."
 	if w.durable() {
 		promise = "for durability: the final reads of every client must contain all acknowledged inserts, and nothing that was not inserted."
 	}
@@ -106,7 +110,7 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 	after := func(e *Entry) []observation {
 		return slices.DeleteFunc(slices.Clone(finals[e.Op.Key]), func(o observation) bool { return o.entry.Call < e.Return })
 	}
-	l := loss{stale: w.durable(), keys: map[string]bool{}}
+	l := w.finals.newLoss(w.durable())
 	for i := range entries {
 		if e := &entries[i]; e.Op.Kind == driver.Insert {
 			inserts[element{e.Op.Key, e.Op.Value}] = e

@@ -14,7 +14,7 @@ import (
 // markStale adds a later read that has what a stale read lacked.
 func (f *Finding) markStale(later *Entry) {
 	f.stale, f.Entries = true, append(f.Entries, *later)
-	f.Details = append(f.Details, fmt.Sprintf("The read was stale, and nothing was lost: the later operation %d saw the write.", later.ID))
+	f.Details = append(f.Details, fmt.Sprintf("The read was stale, and the write was not lost: the later operation %d saw it.", later.ID))
 }
 
 // explainRegister decides by what became of the register after the read culprit.

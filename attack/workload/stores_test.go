@@ -32,7 +32,11 @@ func (m *store) serve(_ *session, op driver.Op) (r driver.Result, err error) {
 		if r.Applied {
 			m.values[op.Key] = []string{op.Value}
 		}
-	case driver.Insert:
+	case driver.Dequeue:
+		if r.Found = len(old) > 0; r.Found {
+			r.Value, m.values[op.Key] = old[0], old[1:]
+		}
+	case driver.Insert, driver.Enqueue:
 		m.values[op.Key] = append(old, op.Value)
 	case driver.Members:
 		r.Values = old

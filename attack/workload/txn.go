@@ -15,6 +15,12 @@ import (
 	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
+// The shares of transactions that provoke write skew, and of writes among the steps of the others.
+var (
+	skewShare  = share{"skew", 0.4, 0.1, 0.8}
+	writeShare = share{"writes", 0.5, 0.1, 0.9}
+)
+
 // transactions reads and appends to a few lists, or reads and writes a few registers.
 type transactions struct {
 	base
@@ -23,7 +29,7 @@ type transactions struct {
 }
 
 func newTransactions(o Options) Workload {
-	w := &transactions{base: base{o, newKeyring(&o, "l", vary(&o, "keys", 4, 3, 6), 32)}, write: driver.StepAppend}
+	w := &transactions{base: newBase(o, newKeyring(&o, "l", vary(&o, "keys", 4, 3, 6), 32)), write: driver.StepAppend}
 	w.maxSteps = cmp.Or(o.MaxSteps, vary(&o, "steps", 4, 3, 6))
 	if o.Registers {
 		w.write = driver.StepWrite
@@ -41,10 +47,13 @@ func readTxn(keys ...string) driver.Op {
 	return op
 }
 
-func (w *transactions) Step(ctx context.Context, s Session) { w.perform(ctx, s, w.generate(s.Rand())) }
+func (w *transactions) Step(ctx context.Context, s Session) {
+	p := w.mix.next()
+	w.perform(ctx, p.spoiling(s), w.generate(s.Rand(), p))
+}
 
-func (w *transactions) Write(ctx context.Context, s Session) Entry {
-	return w.perform(ctx, s, driver.Op{Kind: driver.Txn, Steps: []driver.Step{{Kind: w.write, Key: w.keys.pick(s.Rand()).name, Value: w.keys.value()}}})
+func (w *transactions) Write(ctx context.Context, s Session, key string) Entry {
+	return w.perform(ctx, s, driver.Op{Kind: driver.Txn, Steps: []driver.Step{{Kind: w.write, Key: w.keys.orAny(key, s), Value: w.keys.value()}}})
 }
 
 func (w *transactions) perform(ctx context.Context, s Session, op driver.Op) Entry {
@@ -57,11 +66,11 @@ func (w *transactions) perform(ctx context.Context, s Session, op driver.Op) Ent
 	return e
 }
 
-// generate returns a transaction. Four in ten read several keys and then write another: two of
-// these cause write skew whenever they overlap at snapshot isolation. The others are random.
-func (w *transactions) generate(random *rand.Rand) driver.Op {
+// generate returns a transaction. Some read several keys and then write another: two of these
+// cause write skew whenever they overlap at snapshot isolation. The others are random.
+func (w *transactions) generate(random *rand.Rand, p phase) driver.Op {
 	keys := w.keys.shuffled(random)
-	if random.IntN(10) < 4 {
+	if random.Float64() < p.value(skewShare) {
 		op := readTxn(keys[:min(len(keys), w.maxSteps)]...)
 		last := &op.Steps[len(op.Steps)-1]
 		last.Kind, last.Value = w.write, w.keys.value()
@@ -72,7 +81,7 @@ func (w *transactions) generate(random *rand.Rand) driver.Op {
 	for i := range op.Steps {
 		step := &op.Steps[i]
 		step.Kind, step.Key = driver.StepRead, keys[random.IntN(len(keys))]
-		if random.IntN(2) == 0 {
+		if random.Float64() < p.value(writeShare) {
 			step.Kind, step.Value, written = w.write, w.keys.value(), append(written, step.Key)
 		}
 	}
@@ -108,6 +117,7 @@ func (w *transactions) Check(ctx context.Context, run *Run) *Checked {
 	r := NewReview(run)
 	r.level = consistency.Level(w.options.Expect)
 	r.requireWritesAndFinalReads()
+	r.checkRefusals(0)
 	if h := w.history(r); r.useHistory(h, "--consistency "+w.options.Expect) {
 		r.transactions = h
 		if r.level.Strict() && !w.options.Registers {

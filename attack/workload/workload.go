@@ -37,9 +37,9 @@ type Workload interface {
 
 // Writer is a Workload that can show that a cluster still accepts writes.
 type Writer interface {
-	// Write performs one unconditional write. The engine calls it between the last call of Step
-	// and the first call of Final.
-	Write(ctx context.Context, s Session) Entry
+	// Write performs one unconditional write of a key that the workload has used, or of any key if
+	// that is "". The engine calls it in place of a Step, before Final, and after Check.
+	Write(ctx context.Context, s Session, key string) Entry
 }
 
 // Session is one client, as a Workload uses it.
@@ -51,6 +51,9 @@ type Session interface {
 	Rand() *rand.Rand
 	// Do performs an operation, with the timeout of the test, and records it.
 	Do(ctx context.Context, op driver.Op) Entry
+	// Spoil is like Do for a write that the server must refuse. It does nothing unless the client is
+	// a driver.Spoiler for the operation.
+	Spoil(ctx context.Context, op driver.Op) (e Entry, sent bool)
 	// Note records an operation that the workload has performed itself, between two calls of Do,
 	// such as a write to the resource that a lock protects. perform runs between the recorded call
 	// and the recorded return.
@@ -82,6 +85,9 @@ type Entry struct {
 	Final bool
 	// Healed is set if the operation was issued after the last call of Step had returned.
 	Healed bool
+	// Invalid is set if the request was sent in a form that the server must refuse. Its outcome is
+	// never unknown.
+	Invalid bool
 }
 
 // Run is the record of a run.
@@ -114,6 +120,8 @@ type Checked struct {
 	// Explanations describe the first few violations for a terminal, in several lines each: the
 	// operations that contradict each other, or the lost writes and the fault before them.
 	Explanations []string
+	// Facts are shown with the verdict.
+	Facts []report.Fact
 	// Consistency is the level that was checked, if the checkers have a name for it. Satisfies is
 	// the strongest level that a history with violations is known to satisfy, or "".
 	Consistency, Satisfies consistency.Level
@@ -129,11 +137,13 @@ type Page struct {
 	Facts    []report.Fact
 	Settings []report.Section
 	Replay   []report.Replay
+	// Moments has the times of the engine's own violations by their messages, if they have one.
+	Moments map[string]time.Time
 }
 
 // Options are the settings of the built-in workloads.
 type Options struct {
-	// Name is register, set, counter, list-append, lock or etcd. With Custom, it is any name.
+	// Name is register, set, counter, queue, list-append, lock or etcd. With Custom, it is any name.
 	Name string `yaml:"name"`
 	// Expect is the consistency level to check. The default is the strongest.
 	Expect string `yaml:"-"`
@@ -141,18 +151,20 @@ type Options struct {
 	Operations []driver.Kind `yaml:"operations"`
 	// Keys is the number of keys that are in use at a time, or 0 to let the seed choose.
 	Keys int `yaml:"keys"`
-	// Settle is how long final reads may remain incomplete at the level durable. If it exceeds 30
-	// s, it is also how long replicas may differ at the end.
+	// Settle is how long final reads may remain incomplete without progress at the level durable. If
+	// it exceeds 30 s, it is also how long replicas may differ at the end.
 	Settle time.Duration `yaml:"settle"`
 	// Hold is the mean time for which a client of the workload lock stays in its critical section.
 	Hold time.Duration `yaml:"hold"`
 	// WritesPerKey is the number of writes after which a key is replaced. By default it varies.
 	WritesPerKey int `yaml:"writes-per-key"`
-	// Reads is the share of reads among the steps of register, set and counter, or 0 to let the seed
-	// choose.
+	// Reads is the share of reads among the steps of register, set and counter, and of dequeues
+	// among those of queue. If it is 0, the seed chooses.
 	Reads float64 `yaml:"reads"`
 	// MaxSteps is the largest number of steps in a transaction, or 0 to let the seed choose.
 	MaxSteps int `yaml:"max-steps"`
+	// InvalidWrites sends some writes in a form that the server must refuse. It is true by default.
+	InvalidWrites *bool `yaml:"invalid-writes"`
 
 	// Custom, if it is not nil, is a workload of the test's own.
 	Custom *Custom `yaml:"-"`

@@ -28,7 +28,13 @@ import (
 
 // stores are the workloads that test a store, at their strongest levels and at durable.
 var stores = []Options{
-	{Name: "register"}, {Name: "set"}, {Name: "counter"}, {Name: "list-append"}, {Name: "set", Expect: Durable}, {Name: "counter", Expect: Durable},
+	{Name: "register"},
+	{Name: "set"},
+	{Name: "counter"},
+	{Name: "list-append"},
+	{Name: "set", Expect: Durable},
+	{Name: "counter", Expect: Durable},
+	{Name: "queue"},
 }
 
 func each(t *testing.T, all []Options, test func(*testing.T, Options)) {
@@ -180,12 +186,12 @@ func TestBurstNamesTheFault(t *testing.T) {
 func TestFinalReadsSettle(t *testing.T) {
 	each(t, []Options{{Name: "set"}, {Name: "counter"}, {Name: "counter", Negative: true}}, func(t *testing.T, o Options) {
 		o.Expect = Durable
-		out := attack(t, o, lagging(runEnds+DefaultSettle-time.Second)).is(t, verdict.Pass)
+		out := attack(t, o, lagging(runEnds+CatchUp-time.Second)).is(t, verdict.Pass)
 		require.Equal(t, verdict.Pass, out.recheck(t))
-		attack(t, o, lagging(runEnds+DefaultSettle+2*time.Second)).is(t, verdict.Violated, "node 2")
+		attack(t, o, lagging(runEnds+CatchUp+2*time.Second)).is(t, verdict.Violated, "node 2")
 		o.Settle = time.Hour
 		out = attack(t, o, lagging(time.Hour))
-		require.ErrorContains(t, out.finalErr, "before settle (1h0m0s) had passed")
+		require.ErrorContains(t, out.finalErr, "progress less than 1h0m0s before")
 		out.is(t, verdict.Vacuous, "final reads")
 	})
 }
@@ -210,8 +216,8 @@ func TestCAS(t *testing.T) {
 		}
 	}
 	o := Options{Name: "register"}
-	attack(t, o, refusing(2, false)).is(t, verdict.Pass)
-	attack(t, o, refusing(1, false)).is(t, verdict.Vacuous, "every cas was refused")
+	attack(t, o, refusing(2, false)).is(t, verdict.Violated, "no other operation on it was in progress")
+	attack(t, Options{Name: "register", Expect: Durable}, refusing(1, false)).is(t, verdict.Vacuous, "every cas was refused")
 	attack(t, o, refusing(2, true)).is(t, verdict.Violated, notApplied)
 	m := newStore()
 	attack(t, o, func(s *session, op driver.Op) (driver.Result, error) {
@@ -354,7 +360,7 @@ func TestNewRejectsMistakes(t *testing.T) {
 		{Options{}, "workload.name", "choose register, set"},
 		{Options{Name: "registre"}, "workload.name", `did you mean "register"`},
 		{Options{Name: "set", Expect: "durabel"}, "expect", `did you mean "durable"`},
-		{Options{Name: "register", Expect: Durable}, "expect", "use the workload set or counter"},
+		{Options{Name: "lock", Expect: Durable}, "expect", "use the workload register, set, counter or queue"},
 		{Options{Name: "register", Operations: []driver.Kind{"read", "writ"}}, "workload.operations", `did you mean "write"`},
 		{Options{Name: "register", Operations: []driver.Kind{"read", "cas"}}, "workload.operations", "needs the operation write"},
 		{Options{Name: "set", Keys: -1}, "workload.keys", "between 1 and"},

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/template"
@@ -78,7 +79,7 @@ func (r *Review) reportData(page *Page, summary string) *report.RunData {
 	for i := range r.run.Entries {
 		e := &r.run.Entries[i]
 		d.Operations[i] = report.RunOperation{
-			ID: e.ID, Client: e.Client, Node: e.Node, Object: mainKey(&e.Op), Text: r.text(e), Outcome: e.Outcome,
+			ID: e.ID, Client: e.Client, Node: e.Node, Object: MainKey(&e.Op), Text: r.text(e), Outcome: e.Outcome,
 			Call: e.Call, Return: e.Return, CallTime: e.CallTime, ReturnTime: e.ReturnTime,
 		}
 	}
@@ -89,11 +90,20 @@ func (r *Review) reportData(page *Page, summary string) *report.RunData {
 		}
 		d.Findings = append(d.Findings, out)
 	}
+	// The other violations are the engine's. Those without a time showed at the end of the run.
+	end := time.Now()
+	for _, v := range page.Verdict.Violations[min(len(r.findings), len(page.Verdict.Violations)):] {
+		at := cmp.Or(page.Moments[v.Message], end).UnixNano()
+		d.Findings = append(d.Findings, report.RunFinding{Logs: r.run.logsBetween(nil, at-int64(logLead), at)})
+	}
+	if len(page.Verdict.Violations) == 0 {
+		d.Logs = r.run.logsBetween(nil, end.UnixNano(), end.UnixNano())
+	}
 	return d
 }
 
-// mainKey returns the key of an operation, or the first key that a transaction writes.
-func mainKey(op *driver.Op) string {
+// MainKey returns the key of an operation, or the first key that a transaction writes.
+func MainKey(op *driver.Op) string {
 	if i := slices.IndexFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead }); i >= 0 {
 		return op.Steps[i].Key
 	}

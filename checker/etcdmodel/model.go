@@ -72,6 +72,16 @@ func (m *Model) Clone() *Model {
 	return &c
 }
 
+// At returns a copy with the keys of an earlier revision, or nil if the model has no such revision.
+func (m *Model) At(revision int64) *Model {
+	if revision < m.first || revision > m.Revision() {
+		return nil
+	}
+	c := m.Clone()
+	c.history = slices.Clip(c.history[:revision-m.first+1])
+	return c
+}
+
 // Revision returns the current revision.
 func (m *Model) Revision() int64 { return m.first + int64(len(m.history)) - 1 }
 

@@ -23,6 +23,8 @@ type client struct {
 	conn     *conn
 	// lease belongs to the lock that the client holds or may hold, or is nil.
 	lease *lease
+	// spoiled counts the invalid writes.
+	spoiled int
 }
 
 func (c *client) Close() error {
@@ -47,7 +49,9 @@ func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, er
 			return result, nil
 		}
 		result.Applied = err == nil
-	case driver.Insert:
+	case driver.Dequeue:
+		result.Value, result.Found, err = c.dequeue(ctx, op.Key)
+	case driver.Insert, driver.Enqueue:
 		err = c.conn.call(ctx, methodPut, putRequest(op.Key+"/"+op.Value, op.Value), &etcdpb.Empty{})
 	case driver.Members:
 		result.Values, err = c.members(ctx, op.Key)
@@ -134,9 +138,30 @@ func (c *client) putIf(ctx context.Context, condition *etcdpb.Compare, value str
 	return c.commit(ctx, &etcdpb.TxnRequest{Compare: []*etcdpb.Compare{condition}, Success: []*etcdpb.RequestOp{put}})
 }
 
-func (c *client) members(ctx context.Context, key string) (values []string, err error) {
+// elementsRequest returns the request for the elements of a set or a queue.
+func (c *client) elementsRequest(key string) *etcdpb.RangeRequest {
 	request := c.rangeRequest(key + "/")
 	request.RangeEnd = []byte(key + "0") // The character after "/" is "0".
+	return request
+}
+
+// dequeue reads the oldest element, and deletes it unless another client was quicker.
+func (c *client) dequeue(ctx context.Context, key string) (value string, found bool, err error) {
+	request := c.elementsRequest(key)
+	request.SortTarget, request.SortOrder, request.Limit = etcdpb.RangeRequest_CREATE, etcdpb.RangeRequest_ASCEND, 1
+	first, err := c.get(ctx, request)
+	if err != nil || first.ModRevision == 0 {
+		return "", false, driver.Unsent(err)
+	}
+	err = c.commit(ctx, &etcdpb.TxnRequest{
+		Compare: []*etcdpb.Compare{hasRevision(string(first.Key), first.ModRevision)},
+		Success: []*etcdpb.RequestOp{{RequestDeleteRange: &etcdpb.DeleteRangeRequest{Key: first.Key}}},
+	})
+	return string(first.Value), err == nil, err
+}
+
+func (c *client) members(ctx context.Context, key string) (values []string, err error) {
+	request := c.elementsRequest(key)
 	response := &etcdpb.RangeResponse{}
 	if err := c.conn.call(ctx, methodRange, request, response); err != nil {
 		return nil, err

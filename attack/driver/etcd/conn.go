@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -195,13 +194,6 @@ func hasCode(err error, code codes.Code) bool {
 	return ok && e.code == code
 }
 
-// rejections are the errors of requests that do not fit the state of the keys.
-var rejections = []string{
-	"etcdserver: key not found",
-	"etcdserver: mvcc: required revision has been compacted",
-	"etcdserver: mvcc: required revision is a future revision",
-}
-
 // classify returns the error for a status. Few of etcd's errors are definite: a write may take
 // effect after a timeout, a change of the leader, and even after it has exceeded the quota.
 func classify(s *status.Status, failed []string) error {
@@ -212,7 +204,7 @@ func classify(s *status.Status, failed []string) error {
 	if err.text == "etcdserver: too many requests" {
 		return driver.Failed(err, "etcd reports too many requests before it proposes a write")
 	}
-	if slices.Contains(rejections, err.text) {
+	if rpc.FailureOf(err.text) != etcdpb.Failure_SUCCESS {
 		return driver.Failed(err, "etcd checks a request before it changes anything")
 	}
 	for _, text := range failed {

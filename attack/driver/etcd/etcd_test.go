@@ -33,6 +33,8 @@ func TestRealServer(t *testing.T) {
 	require.Eventually(t, func() bool { _, err := a.Try(drivertest.Read); return err == nil }, drivertest.Patience, 50*time.Millisecond)
 	a.Register()
 	a.Counter()
+	a.Queue()
+	a.InvalidWrites()
 	b.Set()
 	b.Transactions()
 

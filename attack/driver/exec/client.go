@@ -36,6 +36,8 @@ type client struct {
 	// Only Do uses these fields. replied is set once any of the programs has replied to init.
 	state   state
 	replied bool
+	// spoils is set if the program has said that it understands invalid requests.
+	spoils bool
 
 	// mu serializes starts, kills and pauses. Only Do changes program.
 	mu      sync.Mutex
@@ -74,7 +76,20 @@ func (c *client) start() error {
 }
 
 func (c *client) Do(ctx context.Context, op driver.Op) (driver.Result, error) {
-	result, err := c.do(ctx, op)
+	return c.perform(ctx, op, false)
+}
+
+// CanSpoil implements driver.Spoiler.
+func (c *client) CanSpoil(driver.Kind) bool { return c.spoils }
+
+// Spoil implements driver.Spoiler.
+func (c *client) Spoil(ctx context.Context, op driver.Op) error {
+	_, err := c.perform(ctx, op, true)
+	return err
+}
+
+func (c *client) perform(ctx context.Context, op driver.Op, invalid bool) (driver.Result, error) {
+	result, err := c.do(ctx, op, invalid)
 	if _, fatal := errors.AsType[*driver.FatalError](err); fatal {
 		c.discard()
 		if stderr := c.program.stderr.String(); stderr != "" {
@@ -84,10 +99,13 @@ func (c *client) Do(ctx context.Context, op driver.Op) (driver.Result, error) {
 	return result, err
 }
 
-func (c *client) do(ctx context.Context, op driver.Op) (driver.Result, error) {
+func (c *client) do(ctx context.Context, op driver.Op, invalid bool) (driver.Result, error) {
 	request, err := wire.Request(op, nil)
 	if err != nil {
 		return driver.Result{}, &driver.FatalError{Err: err}
+	}
+	if invalid {
+		request["invalid"] = true
 	}
 	if err := c.prepare(ctx); err != nil {
 		return driver.Result{}, driver.Unsent(err)
@@ -175,6 +193,8 @@ func (c *client) awaitInit(ctx context.Context) error {
 	case err == nil:
 		c.replied = true
 		if err = wire.Check("init", body); err == nil {
+			var reply struct{ Invalid bool }
+			c.spoils = json.Unmarshal(body, &reply) == nil && reply.Invalid
 			c.state = serving
 			return nil
 		}

@@ -38,12 +38,20 @@ func serve() {
 			return
 		}
 		m, h, _ := wire.Parse(line)
-		var request struct{ Key string }
+		var request struct {
+			Key     string
+			Invalid bool
+		}
 		_ = json.Unmarshal(m.Body, &request)
 		reply := wire.Body{"type": h.Type + "_ok", "in_reply_to": h.MsgID, "value": os.Getpid()}
 		switch request.Key {
 		case "":
 			init = m.Body
+			reply["invalid"] = os.Getenv("SPOILS") != ""
+		case "k":
+			if request.Invalid {
+				reply = (&wire.Error{Code: wire.CodeAbort}).Body()
+			}
 		case "init":
 			reply["value"] = init
 		case "hang":
@@ -191,4 +199,14 @@ func TestFatalErrors(t *testing.T) {
 func TestValidate(t *testing.T) {
 	require.ErrorContains(t, new(Driver).Validate(nil, nil), "needs a command")
 	require.ErrorContains(t, (&Driver{Command: "x", Failed: []int{13}}).Validate(nil, nil), "outcome is unknown")
+}
+
+func TestOnlyAProgramThatAsksForThemGetsInvalidRequests(t *testing.T) {
+	unaware, _ := open(t, Driver{Command: testProgram})
+	unaware.Must(drivertest.Write)
+	require.False(t, unaware.Client.(driver.Spoiler).CanSpoil(driver.Write))
+
+	aware, _ := open(t, Driver{Command: "SPOILS=1 " + testProgram})
+	aware.Must(drivertest.Write)
+	require.Equal(t, "failed", drivertest.Outcome(aware.Spoil(drivertest.Write)))
 }

@@ -38,11 +38,35 @@ func (c *client) Do(ctx context.Context, op driver.Op) (driver.Result, error) {
 	return result, err
 }
 
-func (c *client) do(ctx context.Context, op driver.Op) (driver.Result, error) {
-	values := map[string]string{
+// CanSpoil implements driver.Spoiler.
+func (c *client) CanSpoil(kind driver.Kind) bool {
+	r := c.settings.request(kind)
+	return r != nil && r.Invalid != nil
+}
+
+// Spoil implements driver.Spoiler. Like a cas, an invalid request is applied or not.
+func (c *client) Spoil(ctx context.Context, op driver.Op) error {
+	template := *c.settings.request(op.Kind).Invalid
+	template.Conflict = slices.Clone(template.Conflict)
+	for status := http.StatusBadRequest; status < http.StatusInternalServerError; status++ {
+		template.Conflict = append(template.Conflict, status)
+	}
+	result, _, err := c.send(ctx, &template, driver.CAS, c.placeholders(op))
+	if err == nil && !result.Applied {
+		return driver.Failed(errors.New("refused"), "the server has refused an invalid request")
+	}
+	return err
+}
+
+func (c *client) placeholders(op driver.Op) map[string]string {
+	return map[string]string{
 		"key": op.Key, "value": op.Value, "from": op.From,
 		"delta": strconv.FormatInt(op.Delta, 10), "client": strconv.Itoa(c.env.Client),
 	}
+}
+
+func (c *client) do(ctx context.Context, op driver.Op) (driver.Result, error) {
+	values := c.placeholders(op)
 	switch {
 	case c.settings.request(op.Kind) == nil:
 		return driver.Result{}, driver.Fatalf("the driver http has no request for the operation %q", op.Kind)
@@ -74,7 +98,10 @@ func (c *client) casByVersion(ctx context.Context, values map[string]string) (dr
 
 // perform makes the request for one kind of operation, and also returns the body of the response.
 func (c *client) perform(ctx context.Context, kind driver.Kind, values map[string]string) (driver.Result, []byte, error) {
-	template := c.settings.request(kind)
+	return c.send(ctx, c.settings.request(kind), kind, values)
+}
+
+func (c *client) send(ctx context.Context, template *Request, kind driver.Kind, values map[string]string) (driver.Result, []byte, error) {
 	request, err := template.build(c.conn.address, c.settings.Headers, values)
 	if err != nil {
 		return driver.Result{}, nil, driver.Failed(err, driver.NotSent)

@@ -31,6 +31,8 @@ type Driver struct {
 	Members *Request `yaml:"members"`
 	Add     *Request `yaml:"add"`
 	Count   *Request `yaml:"count"`
+	Enqueue *Request `yaml:"enqueue"`
+	Dequeue *Request `yaml:"dequeue"`
 	Acquire *Request `yaml:"acquire"`
 	Release *Request `yaml:"release"`
 }
@@ -65,13 +67,17 @@ type Request struct {
 	Missing []int `yaml:"missing"`
 	// Conflict lists the statuses which mean that a cas or acquire was not applied.
 	Conflict []int `yaml:"conflict"`
+	// Invalid is a form of this write that the server must refuse, by a status from 400 to 499 or as
+	// its Applied says.
+	Invalid *Request `yaml:"invalid"`
 }
 
 // request returns the template for a kind of operation, or nil.
 func (d *Driver) request(kind driver.Kind) *Request {
 	return map[driver.Kind]*Request{
 		driver.Read: d.Read, driver.Write: d.Write, driver.CAS: d.CAS, driver.Insert: d.Insert, driver.Members: d.Members,
-		driver.Add: d.Add, driver.Count: d.Count, driver.Acquire: d.Acquire, driver.Release: d.Release,
+		driver.Add: d.Add, driver.Count: d.Count, driver.Enqueue: d.Enqueue, driver.Dequeue: d.Dequeue,
+		driver.Acquire: d.Acquire, driver.Release: d.Release,
 	}[kind]
 }
 
@@ -91,7 +97,7 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 	}
 	for _, kind := range driver.Kinds() {
 		if r := d.request(kind); r != nil {
-			if err := r.validate(kind); err != nil {
+			if err := r.validate(kind, false); err != nil {
 				return driver.Within(err, string(kind))
 			}
 		}
@@ -116,10 +122,22 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 // required has the placeholders without which a request cannot express its operation.
 var required = map[driver.Kind][]string{
 	driver.Read: {"key"}, driver.Write: {"key", "value"}, driver.CAS: {"key", "value"},
-	driver.Insert: {"value"}, driver.Add: {"delta"},
+	driver.Insert: {"value"}, driver.Add: {"delta"}, driver.Enqueue: {"value"},
 }
 
-func (r *Request) validate(kind driver.Kind) error {
+// spoilable has the kinds that may have an invalid form.
+var spoilable = []driver.Kind{driver.Write, driver.Insert, driver.Add, driver.Enqueue, driver.Release}
+
+// validate checks a request, or the invalid form of one.
+func (r *Request) validate(kind driver.Kind, invalid bool) error {
+	if r.Invalid != nil {
+		if invalid || !slices.Contains(spoilable, kind) {
+			return driver.Settingf("invalid", "only write, insert, add, enqueue and release have an invalid form")
+		}
+		if err := r.Invalid.validate(kind, true); err != nil {
+			return driver.Within(err, "invalid")
+		}
+	}
 	known := append([]string{"key", "client"}, required[kind]...)
 	conditional := kind == driver.CAS || kind == driver.Acquire
 	if kind == driver.CAS {
@@ -144,7 +162,7 @@ func (r *Request) validate(kind driver.Kind) error {
 		return driver.Settingf("method", "%q is not an HTTP method", r.Method)
 	case conditional && r.Applied == "" && len(r.Conflict) == 0:
 		return errors.New(string(kind) + " needs conflict (statuses) or applied (a JSON path), to tell whether it was applied")
-	case !conditional && (r.Applied != "" || len(r.Conflict) > 0):
+	case !conditional && !invalid && (r.Applied != "" || len(r.Conflict) > 0):
 		return errors.New("only cas and acquire have the settings conflict and applied")
 	case kind == driver.CAS && !r.uses("from") && !r.uses("version"):
 		return errors.New("the request for cas must use {from} or {version}")

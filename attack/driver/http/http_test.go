@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -223,4 +224,30 @@ func TestTLS(t *testing.T) {
 		d.TLS = settings
 		return d
 	})
+}
+
+func TestQueuesAndInvalidWrites(t *testing.T) {
+	var queue []string
+	d := parse(t, `
+enqueue: {method: POST, path: "/{key}?value={value}", invalid: {method: POST, path: "/{key}?status={value}", applied: ok}}
+dequeue: {method: DELETE, path: "/{key}"}
+`)
+	require.NoError(t, d.Validate([]string{"client"}, []driver.Kind{driver.Enqueue, driver.Dequeue}))
+	c := drivertest.Open(t, d, drivertest.Env(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		switch status, _ := strconv.Atoi(r.FormValue("status")); {
+		case status != 0:
+			w.WriteHeader(status)
+			fmt.Fprintf(w, `{"ok": %t}`, status == http.StatusCreated)
+		case r.Method == http.MethodPost:
+			queue = append(queue, r.FormValue("value"))
+		case len(queue) > 0:
+			fmt.Fprint(w, queue[0])
+			queue = queue[1:]
+		}
+	})))
+	c.Queue()
+	for status, want := range map[string]string{"200": "failed", "201": "ok", "400": "failed", "404": "failed", "500": "unknown"} {
+		require.Equal(t, want, drivertest.Outcome(c.Spoil(driver.Op{Kind: driver.Enqueue, Key: "q", Value: status})), status)
+	}
+	require.ErrorContains(t, parse(t, `read: {path: "/{key}", invalid: {path: "/{key}"}}`).Validate(nil, nil), "have an invalid form")
 }

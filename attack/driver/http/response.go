@@ -106,7 +106,7 @@ func (r *Request) integer(body []byte) (int64, error) {
 func (r *Request) negative(kind driver.Kind, status int) bool {
 	missing := slices.Contains(r.Missing, status) || r.Missing == nil && status == 404
 	switch kind {
-	case driver.Read, driver.Members, driver.Count, driver.CAS, driver.Release:
+	case driver.Read, driver.Members, driver.Count, driver.Dequeue, driver.CAS, driver.Release:
 		return missing || slices.Contains(r.Conflict, status)
 	}
 	return slices.Contains(r.Conflict, status)
@@ -122,7 +122,7 @@ func (r *Request) interpret(kind driver.Kind, body []byte) (result driver.Result
 		}
 	}
 	switch kind {
-	case driver.Read:
+	case driver.Read, driver.Dequeue:
 		var values []string
 		if values, err = r.values(body, false); len(values) > 0 {
 			result.Found, result.Value = true, values[0]

@@ -24,6 +24,9 @@ type client struct {
 	router   *router
 	// owner is the value of a lock that this client holds.
 	owner string
+	// spoiled counts the invalid writes. noMulti is set if the server has no transactions.
+	spoiled int
+	noMulti bool
 }
 
 func (c *client) Close() error {
@@ -31,7 +34,18 @@ func (c *client) Close() error {
 	return nil
 }
 
-func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, err error) {
+func (c *client) Do(ctx context.Context, op driver.Op) (driver.Result, error) {
+	return c.onServer(ctx, op, func(server *conn) (driver.Result, error) {
+		result, err := c.perform(ctx, server, op)
+		if err == nil && c.settings.Wait > 0 && wrote(op, result) {
+			err = c.wait(ctx, server)
+		}
+		return result, err
+	})
+}
+
+// onServer calls do with a connection to the server for an operation.
+func (c *client) onServer(ctx context.Context, op driver.Op, do func(*conn) (driver.Result, error)) (result driver.Result, err error) {
 	key := op.Key
 	if op.Kind == driver.Txn {
 		key = txnTag
@@ -45,14 +59,28 @@ func (c *client) Do(ctx context.Context, op driver.Op) (result driver.Result, er
 	if err != nil {
 		return result, driver.Unsent(err)
 	}
-	if result, err = c.perform(ctx, server, op); err == nil && c.settings.Wait > 0 && wrote(op, result) {
-		err = c.wait(ctx, server)
-	}
+	result, err = do(server)
 	if c.settings.routes() {
 		result.Node, _ = c.router.env.NodeAt(server.address)
-		result.Shard = c.router.rangeOf(key).first
 	}
 	return result, err
+}
+
+// writeCommand returns the command for a write of one key.
+func (c *client) writeCommand(op driver.Op) command {
+	switch {
+	case op.Kind == driver.Write:
+		return command{"SET", op.Key, op.Value}
+	case op.Kind == driver.Add:
+		return command{"INCRBY", op.Key, strconv.FormatInt(op.Delta, 10)}
+	case op.Kind == driver.Enqueue:
+		return command{"RPUSH", op.Key, op.Value}
+	case op.Kind == driver.Release:
+		return command{"DEL", op.Key}
+	case c.settings.Strings:
+		return command{"APPEND", op.Key, op.Value + " "}
+	}
+	return command{"SADD", op.Key, op.Value}
 }
 
 func (c *client) perform(ctx context.Context, server *conn, op driver.Op) (result driver.Result, err error) {
@@ -62,15 +90,14 @@ func (c *client) perform(ctx context.Context, server *conn, op driver.Op) (resul
 		r, err = server.call(ctx, typeBulk, "GET", op.Key)
 		result.Found, result.Value = !r.null, r.text
 	case driver.Write:
-		_, err = server.call(ctx, typeStatus, "SET", op.Key, op.Value)
+		_, err = server.call(ctx, typeStatus, c.writeCommand(op)...)
 	case driver.CAS:
 		result.Applied, err = ifEqual(ctx, server, op.Key, op.From, command{"SET", op.Key, op.Value})
-	case driver.Insert:
-		if c.settings.Strings {
-			_, err = server.call(ctx, typeInteger, "APPEND", op.Key, op.Value+" ")
-		} else {
-			_, err = server.call(ctx, typeInteger, "SADD", op.Key, op.Value)
-		}
+	case driver.Insert, driver.Add, driver.Enqueue:
+		_, err = server.call(ctx, typeInteger, c.writeCommand(op)...)
+	case driver.Dequeue:
+		r, err = server.call(ctx, typeBulk, "LPOP", op.Key)
+		result.Found, result.Value = !r.null, r.text
 	case driver.Members:
 		if c.settings.Strings {
 			r, err = server.call(ctx, typeBulk, "GET", op.Key)
@@ -78,8 +105,6 @@ func (c *client) perform(ctx context.Context, server *conn, op driver.Op) (resul
 		} else if r, err = server.call(ctx, typeArray, "SMEMBERS", op.Key); err == nil {
 			result.Values, err = r.strings()
 		}
-	case driver.Add:
-		_, err = server.call(ctx, typeInteger, "INCRBY", op.Key, strconv.FormatInt(op.Delta, 10))
 	case driver.Count:
 		if r, err = server.call(ctx, typeBulk, "GET", op.Key); err == nil && !r.null {
 			if result.Count, err = strconv.ParseInt(r.text, 10, 64); err != nil {
@@ -93,7 +118,7 @@ func (c *client) perform(ctx context.Context, server *conn, op driver.Op) (resul
 		r, err = server.call(ctx, typeStatus, "SET", op.Key, c.owner, "NX", "PX", ttl)
 		result.Applied = !r.null
 	case driver.Release:
-		_, err = ifEqual(ctx, server, op.Key, c.owner, command{"DEL", op.Key})
+		_, err = ifEqual(ctx, server, op.Key, c.owner, c.writeCommand(op))
 	default:
 		err = driver.Fatalf("the driver redis cannot perform the operation %q", op.Kind)
 	}
@@ -106,8 +131,10 @@ func (c *client) perform(ctx context.Context, server *conn, op driver.Op) (resul
 // wrote reports whether a successful operation made a change that replicas must acknowledge.
 func wrote(op driver.Op, result driver.Result) bool {
 	switch op.Kind {
-	case driver.Write, driver.Insert, driver.Add:
+	case driver.Write, driver.Insert, driver.Add, driver.Enqueue:
 		return true
+	case driver.Dequeue:
+		return result.Found
 	case driver.Txn:
 		return slices.ContainsFunc(op.Steps, func(s driver.Step) bool { return s.Kind != driver.StepRead })
 	}

@@ -53,6 +53,8 @@ func (d *Driver) Validate(ports []string, kinds []driver.Kind) error {
 		return driver.Settingf("wait", "wait is a number of replicas, and cannot be negative")
 	case d.TTL != 0 && d.TTL < time.Millisecond:
 		return driver.Settingf("ttl", "ttl must be at least 1ms")
+	case d.Strings && slices.Contains(kinds, driver.Dequeue):
+		return driver.Settingf("strings", "a queue needs Redis's lists: remove strings, or choose another workload")
 	case slices.Contains(d.Failed, ""):
 		return driver.Settingf("failed", "an empty entry of failed would match every error: name a prefix, such as UNAVAILABLE")
 	}

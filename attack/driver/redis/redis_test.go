@@ -49,27 +49,29 @@ func (f *fake) received() string {
 
 func (f *fake) dial(context.Context) (net.Conn, error) {
 	near, far := net.Pipe()
-	go func() {
-		defer far.Close()
-		for p := (parser{bufio.NewReader(far), maxReply}); ; {
-			request, err := p.read(0)
-			if err != nil {
-				return
-			}
-			args, _ := request.strings()
-			f.mu.Lock()
-			f.commands = append(f.commands, strings.Join(args, " "))
-			reply, ok := f.replies[args[0]]
-			f.mu.Unlock()
-			if reply == hangUp {
-				return
-			} else if !ok {
-				reply = "+OK"
-			}
-			_, _ = io.WriteString(far, reply+"\r\n")
-		}
-	}()
+	go f.serve(far)
 	return near, nil
+}
+
+func (f *fake) serve(far net.Conn) {
+	defer far.Close()
+	for p := (parser{bufio.NewReader(far), maxReply}); ; {
+		request, err := p.read(0)
+		if err != nil {
+			return
+		}
+		args, _ := request.strings()
+		f.mu.Lock()
+		f.commands = append(f.commands, strings.Join(args, " "))
+		reply, ok := f.replies[args[0]]
+		f.mu.Unlock()
+		if reply == hangUp {
+			return
+		} else if !ok {
+			reply = "+OK"
+		}
+		_, _ = io.WriteString(far, reply+"\r\n")
+	}
 }
 
 func newFake(pairs ...string) *fake {
@@ -92,6 +94,10 @@ func TestRealServer(t *testing.T) {
 			a.Set()
 			a.Counter()
 			a.Transactions()
+			a.InvalidWrites()
+			if !useStrings {
+				a.Queue()
+			}
 
 			acquire, release := driver.Op{Kind: driver.Acquire, Key: "l"}, driver.Op{Kind: driver.Release, Key: "l"}
 			require.True(t, a.Must(acquire).Applied)
@@ -226,4 +232,27 @@ func FuzzParser(f *testing.F) {
 
 func TestTLS(t *testing.T) {
 	drivertest.TLS(t, newFake().dial, func(settings *driver.TLS) driver.Driver { return &Driver{TLS: settings} })
+}
+
+func TestAnInvalidWriteBlamesOnlyAServerThatBreaksItsWord(t *testing.T) {
+	outcomes := func(replies ...string) (all []string) {
+		f := newFake(replies...)
+		// Unlike a pipe, a socket takes several commands at once.
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer l.Close()
+		go func() {
+			if conn, err := l.Accept(); err == nil {
+				f.serve(conn)
+			}
+		}()
+		c := drivertest.Open(t, &Driver{}, drivertest.Env(drivertest.Listening(l)))
+		for len(all) < 2 && c.Client.(driver.Spoiler).CanSpoil(driver.Write) {
+			all = append(all, drivertest.Outcome(c.Spoil(write)))
+		}
+		return all
+	}
+	require.Equal(t, []string{"failed"}, outcomes("MULTI", "-ERR unknown command"))
+	require.Equal(t, []string{"failed", "failed"}, outcomes("GET", "+QUEUED", "EXEC", "*1\r\n+OK"))
+	require.Equal(t, []string{"failed", "ok"}, outcomes("GET", "-ERR wrong number of arguments", "EXEC", "*1\r\n+OK"))
 }

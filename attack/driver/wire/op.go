@@ -17,6 +17,7 @@ var requestTypes = map[driver.Kind]string{
 	driver.Read: "read", driver.Write: "write", driver.CAS: "cas",
 	driver.Insert: "add", driver.Members: "read",
 	driver.Add: "add", driver.Count: "read",
+	driver.Enqueue: "enqueue", driver.Dequeue: "dequeue",
 	driver.Txn:     "txn",
 	driver.Acquire: "acquire", driver.Release: "release",
 }
@@ -40,7 +41,7 @@ func Request(op driver.Op, keys KeyFunc) (Body, error) {
 		}
 	}
 	switch op.Kind {
-	case driver.Write:
+	case driver.Write, driver.Enqueue:
 		body["value"] = Value(op.Value)
 	case driver.CAS:
 		body["from"], body["to"] = Value(op.From), Value(op.Value)
@@ -136,7 +137,7 @@ func Reply(op driver.Op, body json.RawMessage) (driver.Result, error) {
 
 func isResult(kind driver.Kind, code int) bool {
 	switch kind {
-	case driver.Read, driver.Members, driver.Count:
+	case driver.Read, driver.Members, driver.Count, driver.Dequeue:
 		return code == CodeKeyDoesNotExist
 	case driver.CAS:
 		return code == CodeKeyDoesNotExist || code == CodePreconditionFailed
@@ -156,7 +157,7 @@ func decode(op driver.Op, body json.RawMessage) (result driver.Result, err error
 	if err := unmarshal(body, &reply); err != nil {
 		return result, err
 	}
-	if requestTypes[op.Kind] == "read" {
+	if requestTypes[op.Kind] == "read" || op.Kind == driver.Dequeue {
 		if reply.Value == nil {
 			return result, errors.New(`it has no "value"`)
 		}
@@ -165,7 +166,7 @@ func decode(op driver.Op, body json.RawMessage) (result driver.Result, err error
 		}
 	}
 	switch op.Kind {
-	case driver.Read:
+	case driver.Read, driver.Dequeue:
 		result.Found, result.Value = true, Text(reply.Value)
 	case driver.CAS:
 		result.Applied = true

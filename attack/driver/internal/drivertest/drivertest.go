@@ -184,3 +184,40 @@ func (c Client) Transactions() {
 		require.Equal(c.t, want, c.Must(op).Steps)
 	}
 }
+
+// Queue checks the operations on a queue, whose values do not sort in their order.
+func (c Client) Queue() {
+	dequeue := driver.Op{Kind: driver.Dequeue, Key: "q"}
+	c.Must(driver.Op{Kind: driver.Enqueue, Key: "q", Value: "9"})
+	c.Must(driver.Op{Kind: driver.Enqueue, Key: "q", Value: "10"})
+	require.Equal(c.t, driver.Result{Found: true, Value: "9"}, c.Must(dequeue))
+	require.Equal(c.t, driver.Result{Found: true, Value: "10"}, c.Must(dequeue))
+	require.Equal(c.t, driver.Result{}, c.Must(dequeue))
+}
+
+// Spoil sends an invalid write.
+func (c Client) Spoil(op driver.Op) error {
+	spoiler := c.Client.(driver.Spoiler)
+	require.True(c.t, spoiler.CanSpoil(op.Kind))
+	ctx, cancel := context.WithTimeout(c.t.Context(), Patience)
+	defer cancel()
+	return spoiler.Spoil(ctx, op)
+}
+
+// InvalidWrites checks that a server refuses each form of an invalid write, and writes nothing.
+func (c Client) InvalidWrites() {
+	const key, forms = "invalid", 3
+	for _, op := range []driver.Op{
+		{Kind: driver.Write, Key: key, Value: "1"},
+		{Kind: driver.Insert, Key: key, Value: "1"},
+		{Kind: driver.Add, Key: key, Delta: 1},
+		{Kind: driver.Txn, Steps: []driver.Step{{Kind: driver.StepAppend, Key: key, Value: "1"}}},
+	} {
+		for range forms {
+			err := c.Spoil(op)
+			require.Equal(c.t, "failed", Outcome(err), "%v", err)
+		}
+	}
+	require.False(c.t, c.Must(driver.Op{Kind: driver.Read, Key: key}).Found)
+	require.Empty(c.t, c.Must(driver.Op{Kind: driver.Members, Key: key}).Values)
+}
