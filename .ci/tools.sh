@@ -122,6 +122,8 @@ provide_for_gallery() {
 	build_etcd 3.5.2 || true
 	build_etcd 3.7.4 || true
 	provide_old_postgres || true
+	provide consul '' consul || true
+	provide rabbitmq-server '' rabbitmq-server || true # Debian's starts a service, and its commands need root
 	provide rsync rsync || true
 	provide lsof lsof || true
 	[[ -e /usr/lib/galera/libgalera_smm.so ]] || ! in_ci || ! have apt-get || apt_install mariadb-server galera-4 >"$STEP_DIR/apt.log" 2>&1 || cat "$STEP_DIR/apt.log"

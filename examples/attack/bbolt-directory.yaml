@@ -9,4 +9,5 @@ workload: {name: set, settle: 2s}
 expect: durable
 filesystem: posix
 faults: [power-loss]
+crash-first-start: false # A power loss can ruin a file that bbolt has just created.
 for: 15s

@@ -7,4 +7,5 @@ client:
 workload: {name: set, settle: 2s}
 expect: durable
 faults: [power-loss]
+crash-first-start: false # A power loss can ruin a file that bbolt has just created.
 for: 15s

@@ -7,4 +7,5 @@ client:
   members: {path: "/{key}"}
 workload: set
 faults: [power-loss]
+crash-first-start: false # A power loss can ruin a file that bbolt has just created.
 for: 15s

@@ -8,7 +8,7 @@ start: >
   --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
-workload: register
+workload: {name: register, invalid-writes: false} # See etcd-txn.yaml.
 rate: 20
 bandwidth: 10Mbit
 load: {rate: 25, size: 30000, timeout: 5s, recover-within: 40s}

@@ -8,7 +8,7 @@ start: >
   --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
   --initial-cluster {each "n{id}=http://{peer}"}
 client: {driver: etcd}
-workload: register
+workload: {name: register, invalid-writes: false} # See etcd-txn.yaml.
 faults: [{kind: partition, nodes: one, for: 5s}]
 for: 15s
 clients: 9

@@ -42,6 +42,8 @@ var (
 	mariadb     = []string{"mariadbd", "mariadb", "attack-sql"}
 	galera      = []string{"mariadbd", "mariadb", "attack-sql", "rsync", "lsof"}
 	raft        = []string{"attack-raft"}
+	rabbitmq    = []string{"rabbitmq-server", "rabbitmqctl", "attack-rabbitmq"}
+	consul      = []string{"consul"}
 	embedded    = []string{"attack-embedded"}
 )
 
@@ -57,6 +59,10 @@ var exhibits = []exhibit{
 	{"nats-directory", "durability/lost-writes", nats},
 	{"nats-sync", "durability/lost-writes", nats},
 	{"nats-sync-control", "", nats},
+	{"rabbitmq-boot", "process/died.*BOOT FAILED", rabbitmq},
+	{"rabbitmq-boot-control", "", rabbitmq},
+	{"consul-id", "process/died.*node ID", consul},
+	{"consul-id-control", "", consul},
 	{"etcd-directory", "durability/lost-writes", etcd},
 	{"etcd-reads", "linearizability/", etcd},
 	{"etcd-reads-control", "", etcd},
@@ -71,6 +77,8 @@ var exhibits = []exhibit{
 	{"etcd-leases-control", "", []string{"holdfast"}},
 	{"etcd-deletion", "etcd/watch/missed-deletion", etcd},
 	{"etcd-deletion-control", "", newEtcd},
+	{"etcd-txn", "replicas/diverged|failed-write-seen", etcd},
+	{"etcd-txn-control", "", newEtcd},
 	{"etcd-members", "", newEtcd},
 	{"raft-barrier", "linearizability/", raft},
 	{"raft-barrier-control", "", raft},
@@ -171,7 +179,7 @@ func number(t *testing.T, name string) int {
 }
 
 func (e exhibit) skipUnlessPossible(t *testing.T) {
-	if err := cmp.Or(cluster.Check(cluster.Namespaces, 3), cluster.CheckPower()); err != nil {
+	if err := cmp.Or(cluster.Check(cluster.Namespaces, 3), cluster.Check(cluster.Hosts, 3), cluster.CheckPower()); err != nil {
 		t.Skipf("this machine cannot run the gallery: %v", err)
 	}
 	for _, program := range e.programs {

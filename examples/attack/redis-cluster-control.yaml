@@ -8,5 +8,7 @@ setup: redis-cli --cluster create {each "{client}" " "} --cluster-replicas 1 --c
 client: {driver: redis, mode: cluster, wait: 1}
 workload: set
 expect: durable
-faults: [partition]
+# The promoted replica has no replica itself, so it acknowledges nothing until the partition ends.
+# The partition therefore cannot wait for its writes, and outlasts the node timeout instead.
+faults: [{kind: partition, for: 25s}]
 for: 60s

@@ -14,6 +14,9 @@ type Request struct {
 	Address string `json:"address"`
 	Key     string `json:"key"`
 	Element int64  `json:"element"`
+	Value   int64  `json:"value"`
+	// Invalid asks for a write that the server must refuse.
+	Invalid bool `json:"invalid"`
 	// Txn has the steps of a transaction, each with a function, a key and a value.
 	Txn [][3]any `json:"txn"`
 }
