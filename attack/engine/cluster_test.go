@@ -212,6 +212,24 @@ func TestAFaultLastsUntilASlowFailover(t *testing.T) {
 	}
 }
 
+func TestAFailoverCountsEvenIfNoWriteFails(t *testing.T) {
+	c := &trio{}
+	c.serve = func(home uint64, op driver.Op) (driver.Result, error) {
+		if !c.available(home) {
+			return driver.Result{}, errors.New("timeout")
+		}
+		return driver.Result{Values: c.apply(op)}, nil
+	}
+	c.leader = func(context.Context, []uint64) (uint64, error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.primary, nil
+	}
+	res, text := c.attack(t, faults(nemesis.Fault{Kind: nemesis.Pause}))
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, text)
+	require.Positive(t, res.Verdict.Evidence.Count("faults that lasted until a failover had restored all keys"))
+}
+
 func TestARunWithoutAFailoverSaysWhatToChange(t *testing.T) {
 	for advice, fault := range map[string]nemesis.Fault{
 		"raise patience":           {Kind: nemesis.Pause},

@@ -15,7 +15,7 @@ import (
 // The counters of a reactive plan.
 const (
 	CounterFailovers       = "failovers"
-	counterTakeovers       = "faults during which other nodes came to serve all keys"
+	counterTakeovers       = "faults that lasted until a failover had restored all keys"
 	counterWritesAfterward = "runs with a write acknowledged after the first fault"
 )
 
@@ -44,6 +44,7 @@ func (in *injector) shouldHold(s Step) bool {
 // awaitFailover waits until other nodes have acknowledged writes of all keys that a step may have
 // made unavailable. A new leader would not be enough, since it may not accept writes yet.
 func (in *injector) awaitFailover(s Step, since time.Time) {
+	_, earlierChanges := in.leaders.known()
 	outage := in.target.Service.Watch(s.Nodes, since)
 	var unserved []string
 	over := await(in.lasts, in.plan.Patience, func() (over bool) {
@@ -51,6 +52,12 @@ func (in *injector) awaitFailover(s Step, since time.Time) {
 		return over
 	})
 	waited, felt := time.Since(since), outage.End()
+	if over && !felt {
+		// A failover may be over before the first write has timed out.
+		_, _ = in.queryLeader(in.lasts) // After an error, the known leader stays the same.
+		_, changes := in.leaders.known()
+		felt = changes > earlierChanges
+	}
 	in.pace.mu.Lock()
 	defer in.pace.mu.Unlock()
 	switch {
@@ -59,7 +66,7 @@ func (in *injector) awaitFailover(s Step, since time.Time) {
 		in.pace.takeovers++
 		in.pace.slowest = max(in.pace.slowest, waited)
 	case over:
-		in.logf(s.Kind, "other nodes serve all keys, and no write has failed")
+		in.logf(s.Kind, "other nodes serve all keys, and no failover was seen")
 		in.pace.slowest = max(in.pace.slowest, waited)
 		// The fault may have missed the leader, so its next injection waits as well.
 		in.pace.waited[s.Fault] = false
