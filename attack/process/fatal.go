@@ -9,8 +9,9 @@ import (
 
 var (
 	// A program prints a line with one of the fatalWords and then a stack trace, which may have more
-	// of them. Lines with the troubleWords also occur while it works, so the last one counts.
-	fatalWords   = regexp.MustCompile(`(?i)\b(panic|panicked|fatal|boot failed|assertion|segmentation fault|unhandled)\b`)
+	// of them. A file such as panic.go does not count. Lines with the troubleWords also occur while
+	// it works, so the last one counts.
+	fatalWords   = regexp.MustCompile(`(?i)\b(panic|panicked|fatal|boot failed|assertion|segmentation fault|unhandled)(\.\W|[^.\w]|\.?$)`)
 	troubleWords = regexp.MustCompile(`(?i)error|exception|corrupt|damage|invalid|\b(fail\w*|cannot|can't|could not|unable|bad)\b`)
 	stackFrame   = regexp.MustCompile(`^(\t|\s+(at|File|raise|in function|in call from) )`)
 )
