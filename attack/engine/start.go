@@ -40,6 +40,9 @@ func (r *run) start(ctx context.Context) error {
 	if err != nil && crashed && ctx.Err() == nil {
 		err = r.startOver(ctx, err)
 	}
+	if errors.Is(err, context.Canceled) {
+		return fmt.Errorf("the run was interrupted before the cluster served: %w", err)
+	}
 	if err == nil || r.servers == nil || ctx.Err() != nil {
 		return err
 	}
