@@ -8,6 +8,8 @@ client:
 workload: {name: set, settle: 2s}
 expect: durable
 filesystem: posix
-faults: [power-loss]
+# The run ends with its first power loss. Another one could ruin the file that bbolt then creates.
+faults: [{kind: power-loss, for: 1700ms}]
 crash-first-start: false # A power loss can ruin a file that bbolt has just created.
-for: 15s
+for: 2s
+quiet: 300ms
