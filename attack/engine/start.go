@@ -47,7 +47,7 @@ func (r *run) start(ctx context.Context) error {
 		return err
 	}
 	if gaps := r.servers.Reach().Gaps; gaps != "" && len(r.nodes.Running()) == r.Faults.Nodes {
-		err = fmt.Errorf("%w\nAbout the network: %s.", err, gaps)
+		err = fmt.Errorf("%w\nAbout the network: %s", err, gaps)
 	}
 	return err
 }
