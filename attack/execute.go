@@ -90,7 +90,7 @@ func (t *Test) checkFaults(network cluster.Network) error {
 			return fmt.Errorf("%w, because of its fault %s: %w", ErrUnavailable, f.Kind, err)
 		}
 	}
-	if t.CrashFirstStart != nil && *t.CrashFirstStart {
+	if t.requiresFirstCrash() {
 		if err := cluster.CheckPower(); err != nil {
 			return fmt.Errorf("%w, because of its setting crash-first-start: %w", ErrUnavailable, err)
 		}

@@ -16,10 +16,9 @@ const minFirstStart, maxFirstStart = 5 * time.Second, 30 * time.Second
 
 // firstStartObstacle returns the reason why the first start is not crashed, or "" if it is.
 func (t *Test) firstStartObstacle() string {
-	asked := t.CrashFirstStart != nil && *t.CrashFirstStart
 	usual := t.Script == nil && t.WriteBack == 0 && (t.lists(nemesis.Kill) || t.lists(nemesis.PowerLoss))
 	switch {
-	case !asked && (t.CrashFirstStart != nil || !usual):
+	case !t.requiresFirstCrash() && (t.CrashFirstStart != nil || !usual):
 		return "`crash-first-start: true`"
 	case t.firstStartDiffers():
 		return "after one, neither {once} nor {again} would be sure to apply"
@@ -27,6 +26,11 @@ func (t *Test) firstStartObstacle() string {
 		return "this machine cannot find crash points"
 	}
 	return ""
+}
+
+// requiresFirstCrash reports whether the test asks for crashes in the first start by name.
+func (t *Test) requiresFirstCrash() bool {
+	return t.CrashFirstStart != nil && *t.CrashFirstStart
 }
 
 // firstStartDiffers reports whether a node has other commands for its later starts.
@@ -40,7 +44,7 @@ func (t *Test) firstStartDiffers() bool {
 }
 
 func (t *Test) validateFirstStart() error {
-	if t.CrashFirstStart != nil && *t.CrashFirstStart && t.firstStartDiffers() {
+	if t.requiresFirstCrash() && t.firstStartDiffers() {
 		return driver.Settingf("crash-first-start", "after a crash in the first start, neither {once} nor {again} would be sure to apply: "+
 			"let a script choose the flags by what the data directory has")
 	}

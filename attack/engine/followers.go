@@ -59,7 +59,7 @@ func (f *followers) noteSeveral() {
 	f.several = true
 }
 
-// excuse takes note of a refusal, and reports whether it is that of a follower.
+// excuse takes note of a refusal, and reports whether a follower has given it.
 func (f *followers) excuse(node int, wording string, calm bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
