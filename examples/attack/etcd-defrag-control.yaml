@@ -7,7 +7,7 @@ start: >
   --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
-workload: {name: register, invalid-writes: false} # See etcd-txn.yaml.
+workload: register
 faults:
   - kill
   - {kind: command, nodes: all, run: "etcdctl --endpoints {client} defrag"}

@@ -7,5 +7,5 @@ start: >
   --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
-workload: {name: etcd, invalid-writes: false} # See etcd-txn.yaml.
+workload: etcd
 for: 20s

@@ -6,6 +6,6 @@ start: >
   holdfast server --id {id} --peers {each "{id}={peer}"} --data {dir}/data
   {once "--new"} --partitions 2 --etcd-listen test={etcd}
 client: etcd
-workload: {name: etcd, invalid-writes: false} # See etcd-txn.yaml.
+workload: etcd
 faults: [hang-sync]
 for: 3m

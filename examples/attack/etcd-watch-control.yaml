@@ -7,7 +7,7 @@ start: >
   --listen-peer-urls http://{peer} --initial-advertise-peer-urls http://{peer}
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
-workload: {name: etcd, invalid-writes: false} # See etcd-txn.yaml.
+workload: etcd
 faults: [partition]
 clients: 24
 rate: 1000
