@@ -198,7 +198,7 @@ func (w *queue) addFacts(r *Review, deliveries, owed, excusable int) {
 	r.Case.Evidence.Add("values that unknown dequeues may have taken", int64(excusable))
 	text := fmt.Sprintf("%d values, and %d repetitions", distinct, deliveries-distinct)
 	if excusable > 0 && excusable == owed {
-		text += fmt.Sprintf("; whether %d more were lost is not known, since dequeues with unknown outcomes may have taken them", owed)
+		text += fmt.Sprintf("; %s may have been lost, or taken by dequeues with unknown outcomes", plural.Of(owed, "more value"))
 	}
 	r.facts = append(r.facts, report.Fact{Name: "dequeued", Value: text})
 }

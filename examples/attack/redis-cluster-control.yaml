@@ -1,14 +1,14 @@
-# redis-cluster.yaml with WAIT: a write counts only if the replica has it.
-nodes: 6
+# redis-cluster.yaml with WAIT: a write counts only if a replica has it. Each primary has two
+# replicas, so that one of them is left to acknowledge writes after a failover.
+nodes: 9
 ports: [client, bus]
 start: >
   redis-server --bind {client.host} --port {client.port} --appendonly yes
   --cluster-enabled yes --cluster-port {bus.port} --repl-diskless-sync-delay 0
-setup: redis-cli --cluster create {each "{client}" " "} --cluster-replicas 1 --cluster-yes
+setup: redis-cli --cluster create {each "{client}" " "} --cluster-replicas 2 --cluster-yes
 client: {driver: redis, mode: cluster, wait: 1}
 workload: set
 expect: durable
-# The promoted replica has no replica itself, so it acknowledges nothing until the partition ends.
-# The partition therefore cannot wait for its writes, and outlasts the node timeout instead.
-faults: [{kind: partition, for: 25s}]
+# WAIT does not protect a primary that is cut off together with one of its replicas.
+faults: [{kind: partition, nodes: one}]
 for: 60s

@@ -1,0 +1,14 @@
+# redis-everysec.yaml with the workload register: acknowledged writes are lost there as well.
+nodes: 1
+ports: [client]
+start: >
+  redis-server --bind {client.host} --port {client.port} --save ""
+  --appendonly yes --appendfsync everysec
+client: {driver: redis}
+workload: {name: register, settle: 2s}
+expect: durable
+faults: [{kind: power-loss, nodes: all, for: 500ms}]
+for: 10s
+quiet: 2s
+rate: 100
+filesystem: untorn # Torn writes are the subject of redis-tail.yaml.
