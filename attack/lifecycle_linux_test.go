@@ -72,7 +72,7 @@ func TestAGoTestBringsItsOwnWorkloadAndFault(t *testing.T) {
 	require.Equal(t, action.done.Load(), action.undone.Load())
 }
 
-func TestACrashInTheFirstStartIsFoundAndTheRunGoesOn(t *testing.T) {
+func TestTheRunContinuesAfterACrashInTheFirstStartIsFound(t *testing.T) {
 	t.Parallel()
 	test := setServer(t, "writes-its-id-in-place")
 	test.Faults = []attack.Fault{{Kind: "kill"}}

@@ -94,7 +94,7 @@ func TestQueues(t *testing.T) {
 func TestAnUnknownDequeueExcusesOneValueAndTheVerdictSaysSo(t *testing.T) {
 	for _, level := range []string{Linearizable, Durable} {
 		out := attack(t, Options{Name: "queue", Expect: level}, correct()).is(t, verdict.Pass)
-		require.Contains(t, fmt.Sprint(out.Facts), "were lost is not known")
+		require.Contains(t, fmt.Sprint(out.Facts), "may have been lost, or taken by dequeues")
 		_, err := os.Stat(filepath.Join(out.dir, jepsenFile))
 		require.Equal(t, level == Linearizable, err == nil)
 	}
