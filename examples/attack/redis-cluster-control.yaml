@@ -9,6 +9,6 @@ setup: redis-cli --cluster create {each "{client}" " "} --cluster-replicas 2 --c
 client: {driver: redis, mode: cluster, wait: 1}
 workload: set
 expect: durable
-# WAIT does not protect a primary that is cut off together with one of its replicas.
-faults: [{kind: partition, nodes: one}]
+# These nodes begin as the primaries. WAIT does not protect one that is cut off with a replica.
+faults: [{kind: partition, nodes: [1]}, {kind: partition, nodes: [2]}, {kind: partition, nodes: [3]}]
 for: 60s

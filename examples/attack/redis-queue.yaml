@@ -5,7 +5,7 @@ start: >
   redis-server --bind {client.host} --port {client.port} --save ""
   --appendonly yes --appendfsync everysec
 client: {driver: redis}
-workload: {name: queue, settle: 2s}
+workload: {name: queue, settle: 2s, reads: 0.2} # An empty queue has nothing to lose.
 expect: durable
 faults: [{kind: power-loss, nodes: all, for: 500ms}]
 for: 10s
