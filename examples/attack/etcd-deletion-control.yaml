@@ -8,4 +8,4 @@ start: >
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
 workload: etcd
-for: 20s
+for: 45s

@@ -9,4 +9,4 @@ start: >
   --initial-cluster {each "n{id}=http://{peer}"}
 client: etcd
 workload: {name: etcd, invalid-writes: false} # See etcd-txn.yaml.
-for: 20s
+for: 45s
