@@ -9,6 +9,5 @@ client:
   write: {method: PUT, path: "/keys/{key}", body: "{value}"}
 workload: {name: register, operations: [read, write]}
 faults: [kill, pause, power-loss, delay]
-crash-first-start: false # A power loss can ruin a file that bbolt has just created.
 rate: 600
 for: 60s

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"flag"
+	"io/fs"
 	"log"
 	"net/http"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 )
+
+const storeFile = "raft.db"
 
 func main() {
 	listen := flag.String("listen", "", "address for clients")
@@ -31,7 +34,10 @@ func main() {
 func startRaft(machine raft.FSM, self string, all []string) (*raft.Raft, error) {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogLevel = raft.ServerID(self), "INFO"
-	store, storeErr := boltdb.NewBoltStore("raft.db")
+	if err := createStore(); err != nil {
+		return nil, err
+	}
+	store, storeErr := boltdb.NewBoltStore(storeFile)
 	snapshots, snapshotErr := raft.NewFileSnapshotStore(".", 2, os.Stderr)
 	transport, transportErr := raft.NewTCPTransport(self, nil, 3, 5*time.Second, os.Stderr)
 	if err := errors.Join(storeErr, snapshotErr, transportErr); err != nil {
@@ -46,4 +52,31 @@ func startRaft(machine raft.FSM, self string, all []string) (*raft.Raft, error) 
 		return nil, err
 	}
 	return raft.NewRaft(config, machine, store, store, snapshots, transport)
+}
+
+// createStore creates the store under another name, unless it exists. bbolt writes its first pages
+// in place, so a power loss could otherwise leave a file that never opens.
+func createStore() error {
+	const unfinished = storeFile + ".new"
+	if _, err := os.Stat(storeFile); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.RemoveAll(unfinished); err != nil {
+		return err
+	}
+	store, err := boltdb.NewBoltStore(unfinished)
+	if err != nil {
+		return err
+	}
+	if err := store.Close(); err != nil {
+		return err
+	}
+	if err := os.Rename(unfinished, storeFile); err != nil {
+		return err
+	}
+	dir, err := os.Open(".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
