@@ -41,8 +41,13 @@ func TestNoTicketIsIssuedTwice(t *testing.T) {
 		Start:    []string{"SERVE=1 " + template.Quote(self) + ` -listen {client} -peer {peer} -peers {each "{peer}"}`},
 		Client:   driver.Func(openClient),
 		Workload: workload.Options{Name: "tickets", Custom: tickets},
-		Faults:   []attack.Fault{{Kind: "power-loss"}, {Kind: "partition"}, {Kind: "command", Action: transfer{}}},
-		For:      30 * time.Second,
+		Faults: []attack.Fault{
+			{Kind: "power-loss"},
+			{Kind: "partition"},
+			// Most transfers fail under the other faults, so they are short and frequent.
+			{Kind: "command", Action: transfer{}, For: 100 * time.Millisecond},
+		},
+		For: 30 * time.Second,
 	})
 }
 
