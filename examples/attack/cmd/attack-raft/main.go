@@ -37,6 +37,10 @@ func startRaft(machine raft.FSM, self string, all []string) (*raft.Raft, error) 
 	if err := createStore(); err != nil {
 		return nil, err
 	}
+	// Every start does this, since an earlier one may have been killed just after it named the store.
+	if err := syncDirectory(); err != nil {
+		return nil, err
+	}
 	store, storeErr := boltdb.NewBoltStore(storeFile)
 	snapshots, snapshotErr := raft.NewFileSnapshotStore(".", 2, os.Stderr)
 	transport, transportErr := raft.NewTCPTransport(self, nil, 3, 5*time.Second, os.Stderr)
@@ -71,9 +75,10 @@ func createStore() error {
 	if err := store.Close(); err != nil {
 		return err
 	}
-	if err := os.Rename(unfinished, storeFile); err != nil {
-		return err
-	}
+	return os.Rename(unfinished, storeFile)
+}
+
+func syncDirectory() error {
 	dir, err := os.Open(".")
 	if err != nil {
 		return err
