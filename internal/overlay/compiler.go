@@ -25,6 +25,8 @@ type Compiler struct {
 	Tags string
 	// GOROOT selects a toolchain. If it is empty, the go command in PATH selects one.
 	GOROOT string
+	// Env is added to the environment of the go command.
+	Env []string
 }
 
 // NewCompiler returns a Compiler that works in dir, and replaces the files at the given paths. It
@@ -87,13 +89,13 @@ func (c Compiler) run(ctx context.Context, what, verb string, args ...string) er
 
 func (c Compiler) command(ctx context.Context, args []string) *exec.Cmd {
 	program := "go"
-	var env []string
+	env := slices.Clone(c.Env)
 	if c.GOROOT != "" {
 		program = filepath.Join(c.GOROOT, "bin", "go")
-		env = append(os.Environ(), "GOROOT="+c.GOROOT, "GOTOOLCHAIN=local")
+		env = append(env, "GOROOT="+c.GOROOT, "GOTOOLCHAIN=local")
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = c.Dir
-	cmd.Env = env
+	cmd.Env = append(cmd.Environ(), env...)
 	return cmd
 }

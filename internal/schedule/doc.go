@@ -17,6 +17,9 @@
 // A process must run only one bubble at a time, and a bubble depends on those that ran before it.
 // Goroutines switch only where they block, so a schedule finds no race between threads.
 //
+// NewProcessCompiler adds further edits, which divide the goroutines of the bubble into simulated
+// processes, and pass their system calls to the kernel of package attack/simulate.
+//
 // With SEEDED_TRACE=1, a process prints each choice of a goroutine. If two runs differ, the first
 // difference between their traces leads to the cause.
 package schedule

@@ -1,12 +1,23 @@
 package schedule
 
 import (
-	_ "embed"
+	"embed"
 	"go/version"
 )
 
 // releases are the releases of Go with which the edits are tested.
 const releases = "Go 1.26 and 1.27"
+
+// patch is a change of the standard library.
+type patch struct {
+	// added has the files that the edits call. Its keys are relative to GOROOT/src, and its values
+	// to the directory added.
+	added map[string]string
+	edits []edit
+}
+
+//go:embed added
+var addedFiles embed.FS
 
 // edit replaces text in a file of the standard library. No edit adds a line, so that the positions
 // in stack traces stay right.
@@ -28,9 +39,21 @@ func (e *edit) appliesTo(release string) bool {
 }
 
 const (
-	proc = "runtime/proc.go"
-	maps = "internal/runtime/maps/"
+	proc       = "runtime/proc.go"
+	maps       = "internal/runtime/maps/"
+	seededFile = "runtime/seeded.go"
 )
+
+// scheduler makes a bubble follow a schedule.
+var scheduler = patch{
+	added: map[string]string{
+		seededFile:                          "runtime.go.txt",
+		maps + "seeded.go":                  "maps.go.txt",
+		"sync/seeded.go":                    "sync.go.txt",
+		"crypto/internal/sysrand/seeded.go": "sysrand.go.txt",
+	},
+	edits: edits,
+}
 
 var edits = []edit{
 	// One goroutine of the bubble has the turn, and the schedule chooses the next one.
@@ -87,22 +110,3 @@ var edits = []edit{
 
 // hashOfKey replaces the assignment of a hash, and discards the result of the original call.
 const hashOfKey = "hash = seededHash(typ, abi.NoEscape(unsafe.Pointer(&key)), m.seed); _ = "
-
-var (
-	//go:embed added/runtime.go.txt
-	addedToRuntime string
-	//go:embed added/maps.go.txt
-	addedToMaps string
-	//go:embed added/sync.go.txt
-	addedToSync string
-	//go:embed added/sysrand.go.txt
-	addedToSysrand string
-)
-
-// added has the files that the edits call, by their paths relative to GOROOT/src.
-var added = map[string]string{
-	"runtime/seeded.go":                 addedToRuntime,
-	maps + "seeded.go":                  addedToMaps,
-	"sync/seeded.go":                    addedToSync,
-	"crypto/internal/sysrand/seeded.go": addedToSysrand,
-}

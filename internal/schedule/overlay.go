@@ -13,11 +13,16 @@ import (
 // NewCompiler is like overlay.NewCompiler, for programs that can follow a schedule. more has
 // further files for the overlay, and may be nil.
 func NewCompiler(ctx context.Context, dir, scratch string, more map[string]string) (overlay.Compiler, error) {
-	t, err := findToolchain(ctx, dir)
-	if err != nil {
-		return overlay.Compiler{}, err
-	}
-	files, err := t.editedFiles()
+	return newCompiler(ctx, dir, scratch, more, "seeded", scheduler)
+}
+
+// NewProcessCompiler is like NewCompiler, for programs that also simulate processes.
+func NewProcessCompiler(ctx context.Context, dir, scratch string) (overlay.Compiler, error) {
+	return newCompiler(ctx, dir, scratch, nil, "seeded,simulated", scheduler, processes)
+}
+
+func newCompiler(ctx context.Context, dir, scratch string, more map[string]string, tags string, patches ...patch) (overlay.Compiler, error) {
+	root, files, err := editToolchain(ctx, dir, patches...)
 	if err != nil {
 		return overlay.Compiler{}, err
 	}
@@ -25,38 +30,45 @@ func NewCompiler(ctx context.Context, dir, scratch string, more map[string]strin
 		files[path] = text
 	}
 	compiler, err := overlay.NewCompiler(dir, scratch, files)
-	compiler.Tags = "seeded"
-	compiler.GOROOT = t.root
+	compiler.Tags = tags
+	compiler.GOROOT = root
 	return compiler, err
 }
 
 // Check returns an error if the Go toolchain that builds the module in dir cannot follow schedules.
 func Check(ctx context.Context, dir string) error {
-	t, err := findToolchain(ctx, dir)
-	if err != nil {
-		return err
-	}
-	_, err = t.editedFiles()
+	_, _, err := editToolchain(ctx, dir, scheduler)
 	return err
 }
 
-// editedFiles returns the edited and the added files of the toolchain, by their paths.
-func (t toolchain) editedFiles() (map[string]string, error) {
-	files, err := apply(edits, t.release, filepath.Join(t.root, "src"))
+// editToolchain returns the GOROOT of the toolchain that builds the module in dir, and its edited
+// and added files by their paths.
+func editToolchain(ctx context.Context, dir string, patches ...patch) (root string, files map[string]string, err error) {
+	t, err := findToolchain(ctx, dir)
 	if err != nil {
-		return nil, fmt.Errorf("schedules work with %s, but not with %s: %w; set GOTOOLCHAIN to one of those, or adapt internal/schedule/edits.go", releases, t.release, err)
+		return "", nil, err
 	}
-	return files, nil
+	files = make(map[string]string)
+	for _, p := range patches {
+		if err := p.apply(files, t.release, filepath.Join(t.root, "src")); err != nil {
+			return "", nil, fmt.Errorf("schedules work with %s, but not with %s: %w; "+
+				"set GOTOOLCHAIN to one of those, or adapt the edits in internal/schedule", releases, t.release, err)
+		}
+	}
+	return t.root, files, nil
 }
 
-// apply returns the contents of the edited and the added files below the source directory of a
-// release.
-func apply(edits []edit, release, source string) (map[string]string, error) {
-	files := make(map[string]string)
-	for name, text := range added {
-		files[filepath.Join(source, name)] = text
+// apply changes the contents of files, which it reads from the source directory of a release
+// unless an earlier patch has changed them.
+func (p patch) apply(files map[string]string, release, source string) error {
+	for name, embedded := range p.added {
+		text, err := addedFiles.ReadFile("added/" + embedded)
+		if err != nil {
+			return err
+		}
+		files[filepath.Join(source, name)] = string(text)
 	}
-	for _, e := range edits {
+	for _, e := range p.edits {
 		if !e.appliesTo(release) {
 			continue
 		}
@@ -65,15 +77,15 @@ func apply(edits []edit, release, source string) (map[string]string, error) {
 		if !known {
 			original, err := os.ReadFile(path)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			text = string(original)
 		}
 		occurrences := strings.Count(text, e.old)
 		if occurrences == 0 || (occurrences > 1 && !e.all) {
-			return nil, fmt.Errorf("%q occurs %d times in %s", e.old, occurrences, e.file)
+			return fmt.Errorf("%q occurs %d times in %s", e.old, occurrences, e.file)
 		}
 		files[path] = strings.ReplaceAll(text, e.old, strings.ReplaceAll(e.new, "@", e.old))
 	}
-	return files, nil
+	return nil
 }

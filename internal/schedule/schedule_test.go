@@ -105,6 +105,10 @@ func TestAnEditMustApplyExactly(t *testing.T) {
 	source := t.TempDir()
 	path := filepath.Join(source, "a.go")
 	require.NoError(t, os.WriteFile(path, []byte("one two two"), 0o600))
+	apply := func(edits []edit, release, source string) (map[string]string, error) {
+		files := map[string]string{}
+		return files, patch{edits: edits}.apply(files, release, source)
+	}
 
 	files, err := apply([]edit{{file: "a.go", old: "one", new: "(@)"}, {file: "a.go", old: "two", new: "2", all: true}}, "go1.27", source)
 	require.NoError(t, err)
