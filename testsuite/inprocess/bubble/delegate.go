@@ -3,7 +3,6 @@ package bubble
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/rerun"
 	"github.com/holdfastdb/holdfast/internal/schedule"
 	"github.com/holdfastdb/holdfast/internal/testsize"
 )
@@ -75,26 +75,12 @@ func runChild(t *testing.T, program string, number uint64) {
 
 // childArguments selects only the test t, and passes on the flags that the package itself defines.
 func childArguments(t *testing.T) []string {
-	arguments := []string{"-test.v", "-test.run=" + pattern(t)}
+	arguments := []string{"-test.v", "-test.run=" + rerun.Pattern(t.Name())}
 	if deadline, ok := t.Deadline(); ok {
 		// The child then ends even if a timeout has ended this process first.
 		arguments = append(arguments, fmt.Sprint("-test.timeout=", max(time.Until(deadline), time.Second)))
 	}
-	return append(arguments, ownFlags()...)
-}
-
-func ownFlags() (flags []string) {
-	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") {
-			flags = append(flags, fmt.Sprintf("-%s=%s", f.Name, f.Value))
-		}
-	})
-	return flags
-}
-
-// pattern returns the argument of -run that matches exactly the test t.
-func pattern(t *testing.T) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	return append(arguments, rerun.Flags()...)
 }
 
 // progress matches the lines in which package testing reports that a test has begun or ended.
@@ -110,9 +96,9 @@ func command(t *testing.T, number uint64) string {
 	if size := os.Getenv(testsize.Variable); size != "" {
 		words = append(words, testsize.Variable+"="+size)
 	}
-	quoted := "'" + strings.ReplaceAll(pattern(t), "'", `'\''`) + "'"
+	quoted := "'" + strings.ReplaceAll(rerun.Pattern(t.Name()), "'", `'\''`) + "'"
 	words = append(words, "go test", packageDir(), "-run", quoted)
-	return strings.Join(slices.Concat(words, ownFlags()), " ")
+	return strings.Join(slices.Concat(words, rerun.Flags()), " ")
 }
 
 // packageDir returns the directory of the package under test, relative to the root of the module.

@@ -1,0 +1,2 @@
+// Package rerun has the arguments with which another process runs the current test again.
+package rerun
