@@ -24,6 +24,8 @@ type Options struct {
 	// PointsOnly makes a Disk that only finds crash points and delays syncs. It saves nothing,
 	// leaves io_uring alone, and cannot lose power.
 	PointsOnly bool
+	// Local is set if all calls will be sandbox.Local ones, which need no filter.
+	Local bool
 }
 
 // Disk follows the files below one directory, through any number of programs that run one after
@@ -63,8 +65,10 @@ type syncingWrite struct {
 // New returns the Disk for a directory, which need not exist yet. Its present contents are durable.
 // The error wraps sandbox.ErrUnavailable if the machine does not permit the tracking.
 func New(dir string, o Options) (*Disk, error) {
-	if err := sandbox.Check(); err != nil {
-		return nil, err
+	if !o.Local {
+		if err := sandbox.Check(); err != nil {
+			return nil, err
+		}
 	}
 	dir, err := resolve(dir)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -16,13 +17,16 @@ import (
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
 
-func procPath(id int, format string, args ...any) string {
-	return "/proc/" + strconv.Itoa(id) + "/" + fmt.Sprintf(format, args...)
-}
+// ownLink returns the link in /proc for a descriptor of this process.
+func ownLink(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd) }
 
 // proc returns a path below the calling thread's directory in /proc.
 func (r *request) proc(format string, args ...any) string {
-	return procPath(r.call.Thread, format, args...)
+	thread := "self"
+	if r.call.Local == nil {
+		thread = strconv.Itoa(r.call.Thread)
+	}
+	return "/proc/" + thread + "/" + fmt.Sprintf(format, args...)
 }
 
 // int, fd and length return an argument as an off_t, an int and a size_t.
@@ -32,6 +36,10 @@ func (r *request) length(arg int) int64 { return int64(min(r.call.Args[arg], toE
 
 // descriptor returns the position and the open flags of one of the program's descriptors.
 func (r *request) descriptor(fd int) (position, flags int64, err error) {
+	if local := r.call.Local; local != nil {
+		position, err = unix.Seek(fd, 0, io.SeekCurrent)
+		return position, int64(local.OpenFlags(fd)), err
+	}
 	text, err := os.ReadFile(r.proc("fdinfo/%d", fd))
 	if err != nil {
 		return 0, 0, err

@@ -35,7 +35,7 @@ func (r *request) locate(name pathArgument) (p place, err error) {
 		return p, nil
 	}
 	defer unix.Close(fd)
-	if dir, err = os.Readlink(procPath(os.Getpid(), "fd/%d", fd)); err != nil {
+	if dir, err = os.Readlink(ownLink(fd)); err != nil {
 		return p, err
 	}
 	p.path = filepath.Join(dir, base)

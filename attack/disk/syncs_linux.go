@@ -4,7 +4,6 @@ package disk
 
 import (
 	"maps"
-	"os"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -86,7 +85,7 @@ func (r *request) eachMapping(outside func(*FileUsage), visit func(*target, span
 			}
 		}
 		if fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0); err == nil {
-			if t, _ := r.disk.inspect(procPath(os.Getpid(), "fd/%d", fd), outside); t != nil {
+			if t, _ := r.disk.inspect(ownLink(fd), outside); t != nil {
 				visit(t, spanAt(m.offset+overlap.From-m.addresses.From, overlap.To-overlap.From))
 			}
 			_ = unix.Close(fd)

@@ -168,5 +168,5 @@ func (r *request) truncatePath(name pathArgument, size int64) error {
 		return nil
 	}
 	defer unix.Close(fd)
-	return r.truncate(procPath(os.Getpid(), "fd/%d", fd), size)
+	return r.truncate(ownLink(fd), size)
 }

@@ -56,6 +56,8 @@ type Call struct {
 	Args   [6]uint64
 	// Postponed is the time since the Handler first postponed the call, or 0 if it has not.
 	Postponed time.Duration
+	// Local is nil unless this program makes the call itself. Thread is then 0.
+	Local Local
 
 	waiting func() bool
 	value   int64
@@ -65,7 +67,7 @@ type Call struct {
 
 // Waiting reports whether the thread still waits for the decision. If it does not, it was killed,
 // the call is never executed, and whatever was read about the thread from /proc is unreliable.
-func (c *Call) Waiting() bool { return c.waiting() }
+func (c *Call) Waiting() bool { return c.Local != nil || c.waiting() }
 
 // Return is the action that makes the call succeed with a value, without executing it.
 func (c *Call) Return(value int64) Action {

@@ -13,6 +13,9 @@ import (
 // Read returns up to n bytes of the program's memory. It returns fewer if the memory ends or may
 // not be read.
 func (c *Call) Read(address uint64, n int) []byte {
+	if c.Local != nil {
+		return c.Local.Memory(address, n)
+	}
 	data := make([]byte, n)
 	return data[:transfer(unix.ProcessVMReadv, c.Thread, address, data)]
 }
@@ -39,6 +42,9 @@ func transfer(call func(int, []unix.Iovec, []unix.RemoteIovec, uint) (int, error
 // Descriptor returns a duplicate of one of the program's descriptors, which shares its position.
 // The caller must close it.
 func (c *Call) Descriptor(fd int) (int, error) {
+	if c.Local != nil {
+		return unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	}
 	process, err := unix.PidfdOpen(c.process(), 0)
 	if err != nil {
 		return -1, os.NewSyscallError("pidfd_open", err)
