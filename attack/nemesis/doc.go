@@ -21,7 +21,8 @@
 //	           were held or delayed, connections that were reset, files that were damaged, calls
 //	           that failed or waited, wrong times that were read, writes of a burst. A power loss
 //	           counts only if it killed a node whose writes were seen. A listed fault that never
-//	           had an effect makes the run inconclusive (but see IdleNetwork).
+//	           had an effect makes the run inconclusive (but see IdleNetwork and
+//	           Plan.Optional).
 //	NEMESIS-5  The link rules of overlapping faults add up, and the end of a fault undoes only
 //	           that fault. After healing, no link has a rule, no node or client is paused, and all
 //	           disks and clocks work.

@@ -54,7 +54,7 @@ func (k Kind) modes() []string {
 	switch {
 	case k == Partition:
 		return []string{modeStall, modeReset, modeInbound, modeOutbound}
-	case k.crashes():
+	case k.Crashes():
 		return []string{modeOnce, modeTwice, modeSeries}
 	case k.failsDisk():
 		return []string{modeMild, modeSevere}
@@ -67,13 +67,14 @@ func (k Kind) modes() []string {
 // isolates reports whether faults of the kind keep a node from doing its work for as long as they
 // last, so that another node has to take over.
 func (k Kind) isolates() bool {
-	return k == Partition || k == Pause || k == Stop || k == HangSync || k.crashes()
+	return k == Partition || k == Pause || k == Stop || k == HangSync || k.Crashes()
 }
 
-// damages reports whether faults of the kind destroy data that was synced.
-func (k Kind) damages() bool { return k == Wipe || k == Corrupt }
+// Damages reports whether faults of the kind destroy data that was synced.
+func (k Kind) Damages() bool { return k == Wipe || k == Corrupt }
 
-func (k Kind) crashes() bool { return k == Kill || k == PowerLoss }
+// Crashes reports whether faults of the kind end a node at a crash point.
+func (k Kind) Crashes() bool { return k == Kill || k == PowerLoss }
 
 func (k Kind) failsDisk() bool { return k == SyncError || k == FullDisk }
 
@@ -117,7 +118,8 @@ type Fault struct {
 	Rate float64 `yaml:"rate,omitempty"`
 	// Mode fixes the variant of a fault that has several, such as "reset" for a Partition.
 	Mode string `yaml:"mode,omitempty"`
-	// Files is a pattern for the names or relative paths of the files that the kind Corrupt damages.
+	// Files is a pattern for the names or relative paths of the files that the kind Corrupt
+	// damages.
 	Files string `yaml:"files,omitempty"`
 	// Start is the command with which the kind Stop starts a node from then on, as in an upgrade.
 	Start string `yaml:"start,omitempty"`
@@ -148,11 +150,18 @@ type Plan struct {
 	Faults []Fault
 	// Script is set if the plan comes from Scripted, and Faults are its steps.
 	Script []ScriptStep
+	// Drawn is set if the script comes from Draw. A step then gets another node if no leader is
+	// known, and a step that lasts until a failover postpones the later ones.
+	Drawn bool
+	// Optional are the kinds of faults that need not have an effect in this run.
+	Optional []Kind
 	// Nodes is the size of the cluster, and Tolerates the number of nodes that may be down.
 	Nodes, Tolerates int
 	// For is the time in which the faults are injected, and Quiet the mean time between two faults,
 	// or 0 for the default.
 	For, Quiet time.Duration
+	// Pace, unless it is 0, is a factor for the default durations of faults and quiet periods.
+	Pace float64
 	// HasLeader is set if Target.Leader will be.
 	HasLeader bool
 	Seed      uint64

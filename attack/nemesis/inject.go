@@ -51,6 +51,7 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	in.x.IgnoreExits = true
 	in.lasts, in.stop = context.WithCancel(ctx)
 	defer in.stop()
+	in.tell(Witness.Opened)
 	stopFollowing := in.followLeaders(ctx)
 	var schedules, firstRounds sync.WaitGroup
 	for _, steps := range p.Schedules() {
@@ -63,6 +64,7 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	lasted := in.x.Elapsed()
 	schedules.Wait()
 	in.x.Heal(ctx)
+	in.tell(Witness.Healed)
 	in.restartExited(ctx)
 	in.awaitAftermath(ctx)
 	stopFollowing()
@@ -75,11 +77,11 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 	for i, f := range p.Faults {
 		r.Case.Evidence.Add(p.Counter(i), 0)
 		required := slices.ContainsFunc(r.Case.Requirements, func(q verdict.Requirement) bool { return q.Counter == p.Counter(i) })
-		if required || unused && f.Kind.affectsLinks() {
+		if required || unused && f.Kind.affectsLinks() || slices.Contains(p.Optional, f.Kind) {
 			continue
 		}
 		r.Case.Requirements = append(r.Case.Requirements, verdict.Requirement{
-			Counter: p.Counter(i), AtLeast: 1, Because: fmt.Sprintf("the fault %s is listed, and %s", f.Kind, f.Kind.effect()),
+			Counter: p.Counter(i), AtLeast: 1, Because: f.Kind.WhyRequired(),
 		})
 	}
 	if ctx.Err() != nil {
@@ -93,7 +95,7 @@ func Inject(ctx context.Context, p Plan, t Target, c *course.Course, log func(st
 // Counter returns the name of the counter for the injections of Faults[i] that had an effect. The
 // steps of a script have one counter for each kind.
 func (p Plan) Counter(i int) string {
-	name := fmt.Sprintf("%s faults with an effect", p.Faults[i].Kind)
+	name := p.Faults[i].Kind.Counter()
 	for j, f := range p.Faults {
 		if j != i && f.Kind == p.Faults[i].Kind && p.Script == nil {
 			return fmt.Sprintf("%s (entry %d)", name, i+1)
@@ -101,6 +103,15 @@ func (p Plan) Counter(i int) string {
 	}
 	return name
 }
+
+// WhyRequired says why a run without an effect of the kind is inconclusive.
+func (k Kind) WhyRequired() string {
+	return fmt.Sprintf("the fault %s is listed, and %s", k, k.effect())
+}
+
+// Counter returns the name of the counter for the steps of a script that have this kind, and that
+// had an effect.
+func (k Kind) Counter() string { return fmt.Sprintf("%s faults with an effect", k) }
 
 // effect says what counts as an effect of the kind (NEMESIS-4).
 func (k Kind) effect() string {
@@ -159,6 +170,12 @@ func (in *injector) logf(k Kind, format string, args ...any) {
 	}
 }
 
+func (in *injector) tell(event func(Witness)) {
+	if in.target.Witness != nil {
+		event(in.target.Witness)
+	}
+}
+
 // wait waits for a duration, and reports whether the faults go on.
 func (in *injector) wait(d time.Duration) bool {
 	if len(in.x.Errors()) > 0 {
@@ -206,7 +223,7 @@ func (in *injector) perform(ctx context.Context, s Step) {
 	switch {
 	case s.Kind == Command:
 		in.command(ctx, s)
-	case !s.Kind.crashes():
+	case !s.Kind.Crashes():
 		in.inject(ctx, s)
 	case in.crash(ctx, s) && s.Mode == "":
 		aimed.Mode = modeTwice
@@ -227,6 +244,7 @@ func (in *injector) begin(s Step) *Active {
 	if in.plan.mayFailOver(s) {
 		in.pace.noteFault()
 	}
+	in.tell(func(w Witness) { w.Began(s, in.plan.describe(s)) })
 	return in.x.Begin(string(s.Kind), targets)
 }
 
@@ -234,6 +252,7 @@ func (in *injector) begin(s Step) *Active {
 func (in *injector) end(ctx context.Context, a *Active, s Step, client int) {
 	in.runAfter(ctx, s)
 	in.x.End(ctx, a)
+	in.tell(func(w Witness) { w.Ended(s) })
 	if a.Effects > 0 && s.Kind == in.plan.Faults[s.Fault].Kind {
 		in.x.Count(in.plan.Counter(s.Fault), 1)
 	}

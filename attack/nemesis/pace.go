@@ -190,6 +190,9 @@ func (in *injector) hold(s Step) {
 	switch {
 	case s.Held:
 		in.awaitFailover(s, time.Now())
+		if s.released != nil {
+			s.released()
+		}
 	case s.Long:
 		before := in.target.Service.Writes()
 		in.wait(longAbsence)

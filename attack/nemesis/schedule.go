@@ -32,13 +32,13 @@ const (
 	lowOffset  = 100 * time.Millisecond
 	highOffset = 5 * time.Minute
 	// A single node has no peer to wait for, so its crashes and disk errors come after singleQuiet,
-	// and its disk errors last about as long. The same goes for its kills if there are power losses,
-	// which can leave the same states and more.
+	// and its disk errors last about as long. The same goes for its kills if there are power
+	// losses, which can leave the same states and more.
 	singleQuiet = 500 * time.Millisecond
 	// Commands follow each other closely, so that other faults fall into them.
 	commandQuiet = 500 * time.Millisecond
-	// In a run of at least longRun, a node is sometimes absent for longAbsence, so that it falls too
-	// far behind for the log. Such faults take at most one of longShare parts of the time.
+	// In a run of at least longRun, a node is sometimes absent for longAbsence, so that it falls
+	// too far behind for the log. Such faults take at most one of longShare parts of the time.
 	longRun     = 90 * time.Second
 	longAbsence = 30 * time.Second
 	longShare   = 3
@@ -75,13 +75,15 @@ type Step struct {
 	Long bool
 	// Held is set if For counts from a failover. That is decided when the step begins.
 	Held bool
+	// released, if it is not nil, is called when the wait for that failover has ended.
+	released func()
 }
 
 func (s Step) series() bool { return s.Mode == modeSeries }
 
 // tracks returns the indexes of the faults in each schedule.
 func (p Plan) tracks() (tracks [][]int) {
-	overlap := p.Overlap && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind.damages() })
+	overlap := p.Overlap && !slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind.Damages() })
 	for i, f := range p.Faults {
 		at := slices.IndexFunc(tracks, func(t []int) bool {
 			return !overlap || p.Faults[t[0]].Kind.track() == f.Kind.track() && f.Kind != Command
@@ -184,7 +186,8 @@ func shuffled[T any](r *rand.Rand, list []T) []T {
 
 // scaled adapts a default duration to the length of the run.
 func (s *scheduler) scaled(d time.Duration) time.Duration {
-	return max(shortest, time.Duration(float64(d)*min(1, float64(s.plan.For)/float64(fullRun))))
+	factor := cmp.Or(s.plan.Pace, 1) * min(1, float64(s.plan.For)/float64(fullRun))
+	return max(shortest, time.Duration(float64(d)*factor))
 }
 
 func (s *scheduler) between(low, high time.Duration) time.Duration {
@@ -262,7 +265,8 @@ func (s *scheduler) draw(i int) Step {
 	case FullDisk:
 		step.Mode = []string{modeMild, modeMild, modeSevere}[s.drawn[i]%3]
 	case Clock:
-		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in turn.
+		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in
+		// turn.
 		size := float64(lowOffset) * math.Pow(float64(highOffset/lowOffset), s.rand.Float64())
 		step.Offset, step.Mode = time.Duration(size).Round(time.Millisecond), modeJump
 		if s.drawn[i]%3 == 2 && f.Offset == 0 {
@@ -277,7 +281,7 @@ func (s *scheduler) draw(i int) Step {
 		step.For = cmp.Or(f.For, shortest)
 		step.Quiet = cmp.Or(s.plan.Quiet, s.between(commandQuiet/2, commandQuiet*3/2))
 	}
-	if f.Kind.crashes() && (f.Before != "" || f.After != "" || s.plan.Script != nil) {
+	if f.Kind.Crashes() && (f.Before != "" || f.After != "" || s.plan.Script != nil) {
 		step.Mode = modeOnce
 	}
 	step.Mode = cmp.Or(f.Mode, step.Mode)
@@ -317,11 +321,11 @@ func (p Plan) mayFailOver(s Step) bool {
 // hasten makes room for more crashes in a step, as far as the plan leaves its times open.
 func (s *scheduler) hasten(step *Step) {
 	p, open := s.plan, s.plan.Faults[step.Fault].For == 0
-	if open && step.Kind.crashes() && step.Mode == "" && len(step.Nodes) == p.Nodes {
+	if open && step.Kind.Crashes() && step.Mode == "" && len(step.Nodes) == p.Nodes {
 		step.Mode = modeSeries
 		step.For = s.between(s.scaled(longFault*2/3), s.scaled(longFault))
 	}
-	if p.Nodes > 1 || !step.Kind.crashes() && !step.Kind.failsDisk() {
+	if p.Nodes > 1 || !step.Kind.Crashes() && !step.Kind.failsDisk() {
 		return
 	}
 	// The first life stays long, so that the node gets to its rarer calls.
@@ -357,11 +361,11 @@ func (s *scheduler) aim(step *Step, sel selection) {
 	case s.plan.Faults[step.Fault].Start != "": // An upgrade takes the nodes in turn.
 		next := s.drawn[step.Fault] % len(order)
 		order = slices.Concat(order[next:], order[:next])
-	case !step.Kind.damages():
+	case !step.Kind.Damages():
 		order = shuffled(s.rand, slices.Clone(order))
 	}
 	step.Leader = sel.shape == leader
-	if s.plan.Faults[step.Fault].Nodes != string(leader) {
+	if s.plan.Faults[step.Fault].Nodes != string(leader) || s.plan.Drawn {
 		step.Nodes = sel.choose(order, s.plan.Tolerates)
 	}
 	if sel.shape == bridge {

@@ -65,7 +65,7 @@ func TestSchedulesKeepTheirInvariants(t *testing.T) {
 				default:
 					check(len(s.Nodes) <= max(1, p.Tolerates), "the cluster tolerates the fault")
 				}
-				if s.Kind.damages() {
+				if s.Kind.Damages() {
 					for _, id := range s.Nodes {
 						damaged[id] = true
 					}

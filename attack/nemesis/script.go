@@ -107,6 +107,25 @@ func (p Plan) scriptStep(s Step, at time.Duration) ScriptStep {
 	return out
 }
 
+// Draw returns the schedules of a plan as a script, and the index in Faults for each of its steps.
+// hold chooses which of the steps that could cause a failover last until then.
+func (p Plan) Draw(hold func() bool) (script []ScriptStep, faults []int) {
+	var steps []Step
+	for _, schedule := range p.Schedules() {
+		steps = slices.AppendSeq(steps, schedule)
+	}
+	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
+	for _, s := range steps {
+		s.Held = p.Reactive && p.Faults[s.Fault].For == 0 && p.mayFailOver(s) && hold()
+		if s.Long {
+			s.For += longAbsence
+		}
+		script = append(script, p.scriptStep(s, s.At))
+		faults = append(faults, s.Fault)
+	}
+	return script, faults
+}
+
 // playScript begins the steps in order, and returns when all have ended.
 func (in *injector) playScript(ctx context.Context, steps []Step) {
 	var all, takingNodes sync.WaitGroup
@@ -141,10 +160,30 @@ func (in *injector) playScript(ctx context.Context, steps []Step) {
 			takingNodes.Add(1)
 			done = takingNodes.Done
 		}
+		postpones := in.plan.Drawn && s.Held
+		released := make(chan struct{})
+		s.released = sync.OnceFunc(func() { close(released) })
 		all.Go(func() {
 			defer done()
+			defer s.released()
 			in.perform(ctx, s)
 		})
+		if postpones {
+			began = in.x.Elapsed()
+			<-released
+			late += in.x.Elapsed() - began
+		}
+		// Like the schedule that it was drawn from, the script has a limited overtime.
+		if in.plan.Drawn && late > maxOvertime && !slices.ContainsFunc(steps[i+1:], isNewAfter(steps[:i+1])) {
+			return
+		}
+	}
+}
+
+// isNewAfter returns a function that reports whether none of some steps has the kind of a step.
+func isNewAfter(earlier []Step) func(Step) bool {
+	return func(s Step) bool {
+		return !slices.ContainsFunc(earlier, func(other Step) bool { return other.Kind == s.Kind })
 	}
 }
 

@@ -77,7 +77,7 @@ func (p Plan) defaultSelections(k Kind) (out []selection) {
 		}
 	}
 	add(all, k.CutsPower())
-	add(leader, (p.HasLeader || p.Reactive) && p.Nodes > 1 && !k.damages())
+	add(leader, (p.HasLeader || p.Reactive) && p.Nodes > 1 && !k.Damages())
 	add(one, true)
 	add(tolerated, p.Tolerates > 1)
 	add(bridge, k == Partition && p.Nodes > 2 && p.Tolerates > 0)

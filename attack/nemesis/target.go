@@ -120,8 +120,8 @@ type Operator interface {
 
 // Service is what the clients know about the cluster.
 type Service interface {
-	// Primaries returns the nodes that take the writes of the keys in use, beginning with that of the
-	// newest write, and how often another node has taken over such keys. It returns neither if
+	// Primaries returns the nodes that take the writes of the keys in use, beginning with that of
+	// the newest write, and how often another node has taken over such keys. It returns neither if
 	// several nodes take the writes of one key.
 	Primaries() (ids []uint64, failovers int)
 	// Watch follows the keys after a fault that has isolated some nodes at a time.
@@ -138,12 +138,24 @@ type Service interface {
 
 // Outage follows the keys that a fault may have made unavailable.
 type Outage interface {
-	// Unserved returns the keys of which no other node has acknowledged a write since the fault. The
-	// outage is over if there are none, and some write has been acknowledged.
+	// Unserved returns the keys of which no other node has acknowledged a write since the fault.
+	// The outage is over if there are none, and some write has been acknowledged.
 	Unserved() (keys []string, over bool)
 	// End stops following the keys. It reports whether a write has failed, or has been answered by
 	// a node of the fault.
 	End() (felt bool)
+}
+
+// Witness is told when faults begin and end.
+type Witness interface {
+	// Opened is called at the origin of the plan's times.
+	Opened()
+	// Began is called just before a step takes effect, with what the step does. Ended is called
+	// after it was undone.
+	Began(s Step, description string)
+	Ended(s Step)
+	// Healed is called after all faults were undone.
+	Healed()
 }
 
 // Target is what faults are applied to. A part is nil if the system does not have it.
@@ -160,6 +172,7 @@ type Target struct {
 	Load       Load
 	Operator   Operator
 	Service    Service
+	Witness    Witness
 	// Leader asks some nodes in turn for the leader. It returns 0 if they know none at present.
 	Leader func(ctx context.Context, ask []uint64) (uint64, error)
 	// FirstLeader is the leader before the first fault, or 0 if it is not known.

@@ -111,7 +111,7 @@ func (p Plan) validateFault(f Fault) error {
 		return driver.Settingf("nodes", "%s pauses a client, so it takes no nodes", f.Kind)
 	case f.Kind == Partition && p.Nodes < 2:
 		return errors.New("a partition needs at least 2 nodes; to make a single node unreachable, use pause")
-	case f.Kind.damages() && f.Nodes == "" && p.Tolerates == 0:
+	case f.Kind.Damages() && f.Nodes == "" && p.Tolerates == 0:
 		return fmt.Errorf("%s destroys a node's data, but the cluster tolerates the loss of no node: "+
 			"raise tolerates, or choose the nodes, as in {kind: %s, nodes: one}", f.Kind, f.Kind)
 	}
@@ -132,7 +132,7 @@ func validateMode(f Fault) error {
 		return driver.Settingf("mode", "the fault %s has no modes", f.Kind)
 	case !slices.Contains(modes, f.Mode):
 		return driver.Within(suggest.Unknown("mode", f.Mode, modes), "mode")
-	case f.Kind.crashes() && f.Mode != modeOnce && (f.Before != "" || f.After != ""):
+	case f.Kind.Crashes() && f.Mode != modeOnce && (f.Before != "" || f.After != ""):
 		return driver.Settingf("mode", "a crash with commands before or after it happens only once")
 	case (f.Mode == modeInbound || f.Mode == modeOutbound) && f.Nodes == string(all):
 		return driver.Settingf("mode", "a one-way partition has two sides, so it cannot select all nodes")
@@ -172,7 +172,7 @@ func (p Plan) Check(t Target) error {
 			lacks = "the syncs of its nodes are not tracked"
 		case f.Kind == Clock && t.Clocks == nil:
 			lacks = "its clocks are not under the control of the test"
-		case f.Kind.damages() && t.Disks == nil:
+		case f.Kind.Damages() && t.Disks == nil:
 			lacks = "its nodes have no data directories"
 		case f.Kind == PauseClient && t.Clients == nil:
 			lacks = "its clients cannot be paused"
