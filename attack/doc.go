@@ -32,5 +32,6 @@
 // Package engine runs the clients and reaches the verdict. Package cluster has the nodes and their
 // network, nemesis the faults, workload the operations and their checks, and driver the clients.
 // Package recovery has the steady load and its check. Packages disk and clock stand between a node
-// and the kernel. None of them imports anything of the Holdfast store.
+// and the kernel, and package simulate runs Go servers in virtual time. None of them imports
+// anything of the Holdfast store.
 package attack

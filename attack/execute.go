@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/cluster"
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/engine"
+	"github.com/holdfastdb/holdfast/attack/internal/extension"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/template"
@@ -29,22 +30,28 @@ var ErrUnavailable = errors.New("this machine cannot run the test")
 // is no verdict. If ctx ends during the workload, the history so far is checked.
 func Execute(ctx context.Context, t Test) (*Result, error) {
 	t = t.withDefaults()
-	if err := t.Validate(); err != nil {
-		return nil, err
-	}
-	network, err := t.chooseNetwork()
+	t.extension = extension.From(ctx)
+	err := t.Validate()
 	if err != nil {
 		return nil, err
 	}
-	if err := t.checkFaults(network); err != nil {
-		return nil, err
+	network := cluster.Hosts
+	if !t.simulated() {
+		if network, err = t.chooseNetwork(); err != nil {
+			return nil, err
+		}
+		if err := t.checkFaults(network); err != nil {
+			return nil, err
+		}
 	}
 	if t.Here, err = filepath.Abs(t.Here); err != nil {
 		return nil, err
 	}
-	dir, err := engine.NewDir(t.Dir, t.Name)
-	if err != nil {
-		return nil, err
+	dir := t.extension.Dir
+	if dir == "" {
+		if dir, err = engine.NewDir(t.Dir, t.Name); err != nil {
+			return nil, err
+		}
 	}
 	res, err := t.execute(ctx, network, dir)
 	if err != nil {
@@ -52,6 +59,11 @@ func Execute(ctx context.Context, t Test) (*Result, error) {
 	}
 	return res, nil
 }
+
+func (t *Test) simulated() bool { return t.extension.Machines != nil }
+
+// canFollowFiles reports whether the calls of the nodes on their files can be intercepted.
+func (t *Test) canFollowFiles() bool { return t.simulated() || cluster.CheckPower() == nil }
 
 // chooseNetwork falls back to proxies, which give the same faults, if the test suits them.
 func (t *Test) chooseNetwork() (cluster.Network, error) {
@@ -138,6 +150,9 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 	if t.firstStartObstacle() == "" {
 		cfg.FirstStart = servers
 	}
+	if t.extension.Configure != nil {
+		t.extension.Configure(&cfg)
+	}
 	return engine.Run(process.WithNetwork(ctx, servers), cfg)
 }
 
@@ -157,6 +172,9 @@ func (t *Test) settings(network cluster.Network) []report.Section {
 		{Name: "for", Value: t.For.String()},
 		{Name: "rate", Value: fmt.Sprint(t.Rate)},
 		{Name: "timeout", Value: t.Timeout.String()},
+	}
+	if t.simulated() {
+		facts = facts[2:] // It has neither a start command nor a choice of networks.
 	}
 	if t.Bandwidth != "" {
 		facts = append(facts, report.Fact{Name: "bandwidth", Value: t.Bandwidth})

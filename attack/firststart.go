@@ -22,7 +22,7 @@ func (t *Test) firstStartObstacle() string {
 		return "`crash-first-start: true`"
 	case t.firstStartDiffers():
 		return "after one, neither {once} nor {again} would be sure to apply"
-	case cluster.CheckPower() != nil:
+	case !t.canFollowFiles():
 		return "this machine cannot find crash points"
 	}
 	return ""

@@ -54,7 +54,7 @@ func newSystem(t *Test, network cluster.Network, dir string, events *course.Cour
 	}
 	c, err := cluster.New(cluster.Config{
 		Dir: nodes, Nodes: t.Nodes, Ports: t.portNames(), Numbers: t.portNumbers(), PortRange: ports, Network: network,
-		WorkDir: t.Here, Course: events, Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock), ExpectedExits: t.Exits,
+		Machines: t.extension.Machines, WorkDir: t.Here, Course: events, Disk: t.diskOptions(), Clocks: t.lists(nemesis.Clock), ExpectedExits: t.Exits,
 		Program: func(id uint64, layout []cluster.Layout) (cluster.Program, error) {
 			return t.program(t.scope(layout, t.Nodes == 1), int(id))
 		},
@@ -87,7 +87,7 @@ func (t *Test) losesPower() bool {
 func (t *Test) diskOptions() *disk.Options {
 	required := t.losesPower() || t.lists(nemesis.SlowSync) || t.lists(nemesis.HangSync)
 	wanted := t.lists(nemesis.Kill) || t.firstStartObstacle() == ""
-	if !required && (!wanted || cluster.CheckPower() != nil) {
+	if !required && (!wanted || !t.canFollowFiles()) {
 		return nil
 	}
 	return &disk.Options{Filesystem: disk.Filesystem(t.Filesystem), WriteBack: t.WriteBack, Seed: t.Seed, PointsOnly: !t.losesPower()}
@@ -98,6 +98,9 @@ func (t *Test) scope(layout []cluster.Layout, direct bool) *template.Scope {
 	scope := &template.Scope{Here: t.Here}
 	for _, l := range layout {
 		node := template.Node{Dir: l.Dir, Host: l.Host, IP: l.IP, Ports: map[string]template.Port{}}
+		if t.simulated() {
+			node.Dir = cluster.MachineDir
+		}
 		for name, address := range l.Ports {
 			if direct {
 				address.Public = address.Listen
@@ -172,20 +175,27 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		return err
 	}
 	commands, err := expandCommands(s.scope, 1, "setup", s.test.Setup)
+	if err != nil {
+		return err
+	}
 	for _, command := range commands {
-		if err := s.setUp(ctx, command, log); err != nil {
+		run := func() error {
+			_, err := s.Run(ctx, command)
+			return err
+		}
+		if err := s.setUp(ctx, run, log); err != nil {
 			return err
 		}
 	}
-	return err
+	if setup := s.test.extension.Setup; setup != nil {
+		return s.setUp(ctx, func() error { return setup(ctx, s.Env(1)) }, log)
+	}
+	return nil
 }
 
-// setUp repeats a command until it succeeds, since the nodes may not serve yet.
-func (s *system) setUp(ctx context.Context, command string, log func(string)) error {
-	err := engine.Retry(ctx, func() error {
-		_, err := s.Run(ctx, command)
-		return err
-	}, func(err error) { log(fmt.Sprintf("still waiting for setup: %v", err)) })
+// setUp repeats a step until it succeeds, since the nodes may not serve yet.
+func (s *system) setUp(ctx context.Context, step func() error, log func(string)) error {
+	err := engine.Retry(ctx, step, func(err error) { log(fmt.Sprintf("still waiting for setup: %v", err)) })
 	if err != nil {
 		return fmt.Errorf("setup did not succeed within %v: %w%s", s.test.Ready, err, engine.LastOutput(s.Output(1)))
 	}

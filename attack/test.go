@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
+	"github.com/holdfastdb/holdfast/attack/internal/extension"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/recovery"
 	"github.com/holdfastdb/holdfast/attack/workload"
@@ -126,6 +127,8 @@ type Test struct {
 
 	// source is the file that the test was loaded from, or nil.
 	source *source
+	// extension is set by Execute.
+	extension extension.Extension
 }
 
 // withDefaults returns the test with all defaults filled in.

@@ -63,7 +63,7 @@ type node struct {
 	clock *clock.Clock
 	// numbers are the node's public ports on 127.0.0.1. There are none if the network is Hosts.
 	numbers []uint16
-	// tempDir is the node's TMPDIR. It is empty if the network is Proxy.
+	// tempDir is the node's TMPDIR. It is empty unless the node runs in namespaces.
 	tempDir string
 
 	// acting is held during each operation on the node.
@@ -122,6 +122,8 @@ func (cfg *Config) check() error {
 		return fmt.Errorf("a node has at most %d ports, not %d", maxPorts, len(cfg.Ports))
 	case len(slices.Compact(slices.Sorted(slices.Values(cfg.Ports)))) < len(cfg.Ports):
 		return fmt.Errorf("the names of the ports must differ: %q", cfg.Ports)
+	case cfg.Machines != nil:
+		return nil
 	}
 	if err := Check(cfg.Network, cfg.Nodes); err != nil || cfg.Disk == nil && !cfg.Clocks {
 		return err
@@ -141,15 +143,17 @@ func (c *Cluster) build() (err error) {
 			return err
 		}
 		c.nodes, dirs = append(c.nodes, n), append(dirs, n.Dir, disk.Scratch(n.Dir), copiesOf(n.Dir))
-		if c.cfg.Network != Proxy {
+		if c.isolates() {
 			if n.tempDir, err = makeTempDir(); err != nil {
 				return err
 			}
 			dirs = append(dirs, n.tempDir)
 		}
 	}
-	if c.janitor, err = process.NewJanitor(dirs...); err != nil {
-		return err
+	if c.cfg.Machines == nil {
+		if c.janitor, err = process.NewJanitor(dirs...); err != nil {
+			return err
+		}
 	}
 	if err := c.assignAddresses(); err != nil {
 		return err
@@ -161,6 +165,9 @@ func (c *Cluster) build() (err error) {
 	}
 	return nil
 }
+
+// isolates reports whether the nodes run in namespaces.
+func (c *Cluster) isolates() bool { return c.cfg.Network != Proxy && c.cfg.Machines == nil }
 
 // makeTempDir creates a directory for a node's temporary files. Servers name such files by their
 // process IDs, which are the same in all namespaces. The directory is not in Config.Dir, whose path
@@ -195,6 +202,7 @@ func (c *Cluster) equip(n *node) (err error) {
 	if c.cfg.Disk != nil {
 		options := *c.cfg.Disk
 		options.Seed = options.Seed*maxNodes + n.ID
+		options.Local = c.cfg.Machines != nil
 		n.disk, err = disk.New(n.Dir, options)
 	}
 	return err

@@ -9,8 +9,8 @@ import (
 type Network string
 
 const (
-	// Hosts gives each node a network namespace with an address and a host name of its own, at which
-	// the others reach all its ports.
+	// Hosts gives each node a network namespace with an address and a host name of its own, at
+	// which the others reach all its ports.
 	Hosts Network = "hosts"
 	// Namespaces gives each node a network namespace in which the named ports of 127.0.0.1 lead to
 	// the nodes that they belong to.
@@ -29,6 +29,8 @@ type Config struct {
 	Ports   []string
 	Numbers map[string]uint16
 	Network Network
+	// Machines, if it is not nil, runs the nodes in a simulation. Network must then be Hosts.
+	Machines Machines
 	// PortRange has the numbers from which the ports are chosen. The default is DefaultPorts.
 	PortRange PortRange
 	// Disk, if it is not nil, follows the files of each node, which slows down its writes. The

@@ -22,8 +22,8 @@ type Crash struct {
 	Site    string
 	Undone  []string
 	TookOld bool
-	// Copy is a directory with the node's data as the crash left it, or "". It may have been removed
-	// to make room for later copies.
+	// Copy is a directory with the node's data as the crash left it, or "". It may have been
+	// removed to make room for later copies.
 	Copy string
 }
 
@@ -108,6 +108,9 @@ func (c *Cluster) LosePower(ctx context.Context, ids ...uint64) ([]process.Power
 		powered[i] = c.powered(c.nodes[id-1])
 		if l := c.condemn(c.nodes[id-1], "power loss"); l != nil {
 			lives = append(lives, l)
+		}
+		if c.cfg.Machines != nil {
+			c.cfg.Machines.CutPower(id)
 		}
 	}
 	losses, err := process.LosePower(ctx, powered...)

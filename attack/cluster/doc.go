@@ -10,6 +10,9 @@
 // the public addresses for the whole run. With Proxy, the nodes also run there, and the relay looks
 // up the process that has opened each connection.
 //
+// With Config.Machines, a simulation takes the place of the processes, the namespaces and the
+// switch. The data directories, the crashes and the logs are handled in the same way.
+//
 // # Invariants
 //
 //	CLUSTER-1  Unless the network is Proxy, the packets of a node reach only the cluster's own

@@ -16,7 +16,7 @@ import (
 // life is one run of a node, from its start to the end of its processes.
 type life struct {
 	group *process.Group
-	// network is the node's namespace. It is nil if the network is Proxy.
+	// network is the node's namespace. It is nil unless the node runs in namespaces.
 	network *sandbox.Network
 	began   time.Time
 	// reached is set once a connection to the node has succeeded, and visited once a client's has.
@@ -43,7 +43,7 @@ func (c *Cluster) lifeOf(n *node) *life {
 // command returns how the programs of a node are run.
 func (c *Cluster) command(n *node, commands ...string) process.Command {
 	cmd := process.Command{Shells: commands, Dir: n.Dir, Stdout: n.log, Stderr: n.log, Janitor: c.janitor}
-	if c.cfg.Network != Proxy {
+	if c.isolates() {
 		cmd.Isolation = c.isolationOf(n)
 		cmd.Env = append(os.Environ(), "TMPDIR="+n.tempDir)
 	}
@@ -91,7 +91,7 @@ func (c *Cluster) start(n *node, supervised bool) error {
 	n.starting.Lock()
 	defer n.starting.Unlock()
 	var err error
-	if l.group, err = process.Spawn(cmd); err != nil {
+	if l.group, err = c.spawn(n, l, cmd); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -118,7 +118,10 @@ func (c *Cluster) Replace(id uint64, commands []string) error {
 func (c *Cluster) watch(n *node, l *life, start int) {
 	defer close(l.over)
 	<-l.group.Done()
-	output, fatal := n.log.Tail(), n.log.FatalLine(l.began)
+	var output, fatal string
+	if !l.group.Killed() || !c.condemned(l) { // Searching the log takes a while.
+		output, fatal = n.log.Tail(), n.log.FatalLine(l.began)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A node may exit by itself just before it would have been killed.
@@ -202,6 +205,9 @@ func (c *Cluster) Serving() []uint64 {
 // ShiftClock sets the distance of a node's wall clock from the true time. It returns how often the
 // node has read a shifted clock so far.
 func (c *Cluster) ShiftClock(id uint64, offset time.Duration) (reads int64) {
+	if c.cfg.Machines != nil {
+		return c.cfg.Machines.ShiftClock(id, offset)
+	}
 	clock := c.nodes[id-1].clock
 	clock.Shift(offset)
 	return clock.Reads()
@@ -215,6 +221,12 @@ func (c *Cluster) condemn(n *node, doom string) *life {
 		n.life.doom = doom
 	}
 	return n.life
+}
+
+func (c *Cluster) condemned(l *life) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return l.doom != ""
 }
 
 func (c *Cluster) kill(n *node, doom string) error {

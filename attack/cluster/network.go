@@ -50,6 +50,9 @@ func (c *Cluster) openPorts(n *node) error {
 
 // Set replaces the rules of all links. See CheckLinks.
 func (c *Cluster) Set(rules map[relay.Link]relay.Rule) {
+	if c.cfg.Machines != nil {
+		c.cfg.Machines.Set(rules)
+	}
 	c.relay.Set(rules)
 	c.packets.Set(rules)
 }
@@ -57,7 +60,11 @@ func (c *Cluster) Set(rules map[relay.Link]relay.Rule) {
 // Effects returns the total effects so far on some links.
 func (c *Cluster) Effects(links ...relay.Link) (sum relay.Effects) {
 	for _, link := range links {
-		for _, e := range []relay.Effects{c.relay.Effects(link), c.packets.Effects(link)} {
+		parts := []relay.Effects{c.relay.Effects(link), c.packets.Effects(link)}
+		if c.cfg.Machines != nil {
+			parts = append(parts, c.cfg.Machines.Effects(link))
+		}
+		for _, e := range parts {
 			sum.Held += e.Held
 			sum.Late += e.Late
 			sum.Reset += e.Reset
@@ -106,6 +113,9 @@ func (c *Cluster) Dial(ctx context.Context, address string) (net.Conn, error) {
 	n, listen := c.resolve(address)
 	if n == nil {
 		return nil, fmt.Errorf("%q is not the public address of a node", address)
+	}
+	if c.cfg.Machines != nil {
+		return new(net.Dialer).DialContext(ctx, "tcp4", listen)
 	}
 	conn, err := c.relay.Dial(ctx, relay.Link{From: relay.Outside, To: n.ID}, c.dialer(n, listen))
 	if err != nil {

@@ -46,6 +46,9 @@ func (c *Cluster) listenersOf(n *node) (addresses []netip.AddrPort) {
 	if l == nil {
 		return nil
 	}
+	if c.cfg.Machines != nil {
+		return c.cfg.Machines.Listeners(n.ID)
+	}
 	for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", l.group.PID(), table)) // The node may have just exited.
 		addresses = append(addresses, listeners(string(text))...)

@@ -73,6 +73,17 @@ type FirstStart interface {
 	StartOver() error
 }
 
+// Simulation is the virtual time in which a run takes place.
+type Simulation interface {
+	nemesis.Witness
+	// Calm returns the time before which the simulation adds no disturbances of its own.
+	Calm() time.Duration
+	// InRealTime calls f while virtual time stands still.
+	InRealTime(f func())
+	// Describe returns what the report says about the simulation, and false if no report is wanted.
+	Describe() (sections []report.Section, wanted bool)
+}
+
 // Coverage is what a run has tested, and what it has not.
 type Coverage struct {
 	// Case has the counters, and the requirements that make a run with too little inconclusive.
@@ -95,6 +106,8 @@ type Config struct {
 	Faults nemesis.Plan
 	// FirstStart, if it is not nil, is called before the System begins.
 	FirstStart FirstStart
+	// Simulation is nil if the run takes place in real time.
+	Simulation Simulation
 	// Course is where the System records what happens to its nodes.
 	Course *course.Course
 	// Clients is the number of clients, and Rate the mean number of steps per second of all clients
@@ -175,6 +188,7 @@ type Result struct {
 	Dir  string
 	Seed uint64
 	Took time.Duration
-	// Recovery says whether and when the server recovered. It is nil if the test has no steady load.
+	// Recovery says whether and when the server recovered. It is nil if the test has no steady
+	// load.
 	Recovery *recovery.Report
 }

@@ -6,11 +6,13 @@
 //
 //	RUNNER-1  An operation is recorded before the driver sees it, and completed after the driver
 //	          has returned. Its outcome is Failed only if the driver says so.
-//	RUNNER-2  Time never decides between pass and violation. If the cluster does not serve reads
+//	RUNNER-2  Real time never decides between pass and violation. If the cluster does not serve reads
 //	          and writes after the faults, or the run is interrupted, the verdict is unknown,
 //	          unless the history already has a violation. The one exception is the check of
 //	          package recovery, which a test asks for with Config.Load. Replicas that differ are a
 //	          violation only if all of them keep answering, and their data has stopped changing.
+//	          In a Simulation no machine is slow, so a cluster that does not serve is a violation,
+//	          unless a fault has destroyed data.
 //	RUNNER-3  If the cluster does not start, a fault cannot be carried out, or a driver reports a
 //	          FatalError, Run returns an error and no verdict.
 //	RUNNER-4  When Run returns, the System and all clients are closed.

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/workload"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
@@ -104,12 +106,27 @@ func (r *run) whileRunning(ctx context.Context, s *session, do func(context.Cont
 	return err
 }
 
-// blameNode leaves the run undecided if a session has an error, unless an earlier one has.
+// blameNode reports the first session that has an error, unless an earlier call has (RUNNER-2).
 func (r *run) blameNode(errs []error, failedTo string) {
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && !r.stuck {
-		node, now := r.sessions[i].node, time.Now()
-		crashes := strings.Join(append([]string{""}, r.describeCrashes([]int{node}, now, now)...), "\n")
-		r.stuck, r.found.Undecided = true, append(r.found.Undecided, fmt.Sprintf("node %d did not %s within %v after the faults had ended: %v%s%s",
-			node, failedTo, r.Ready, errs[i], crashes, LastOutput(r.System.Output(uint64(node)))))
+	i := slices.IndexFunc(errs, func(err error) bool { return err != nil })
+	if i < 0 || r.stuck {
+		return
 	}
+	r.stuck = true
+	node, now := r.sessions[i].node, time.Now()
+	crashes := strings.Join(append([]string{""}, r.describeCrashes([]int{node}, now, now)...), "\n")
+	message := fmt.Sprintf("node %d did not %s within %v after the faults had ended: %v%s%s",
+		node, failedTo, r.Ready, errs[i], crashes, LastOutput(r.System.Output(uint64(node))))
+	if !r.mustServe() {
+		r.found.Undecided = append(r.found.Undecided, message)
+		return
+	}
+	r.found.Violations = append(r.found.Violations, *verdict.Violationf("availability", "never-served", "%s", message).On(0, uint64(node)))
+	r.moments[message] = now
+}
+
+// mustServe reports whether a cluster that does not serve after the faults has a bug. A real
+// machine may just be slow, and a cluster whose data was destroyed may be right to refuse.
+func (r *run) mustServe() bool {
+	return r.Simulation != nil && !slices.ContainsFunc(r.Faults.Faults, func(f nemesis.Fault) bool { return f.Kind.Damages() })
 }

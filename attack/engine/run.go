@@ -113,6 +113,7 @@ func (r *run) attack(parent context.Context) error {
 	r.abort = abort
 	target := r.System.Target()
 	target.Clients, target.Service, r.nodes = r.pauses, r, target.Nodes
+	target.Witness = r.Simulation
 	var load *recovery.Generator
 	if r.Load != nil {
 		load = r.newLoad(ctx)
@@ -159,6 +160,9 @@ func (r *run) attack(parent context.Context) error {
 func (r *run) work(ctx context.Context, target nemesis.Target) (faultsEnded time.Time) {
 	r.began = r.journal.begin()
 	r.calm = r.began.Add(r.Faults.Calm())
+	if r.Simulation != nil {
+		r.calm = r.began.Add(min(r.Faults.Calm(), r.Simulation.Calm()))
+	}
 	r.journal.log(fmt.Sprintf("the cluster serves; %d clients run the workload %s for %v", r.Clients, r.Workload.Name(), r.Faults.For))
 	// An operation that is under way when the time is up may finish, so that its outcome is known.
 	pacing, stop := context.WithCancel(ctx)
@@ -271,7 +275,16 @@ func (r *run) coverage(checked *workload.Checked) []report.Fact {
 	return c.Facts
 }
 
-func (r *run) check(ctx context.Context) *workload.Checked {
+func (r *run) check(ctx context.Context) (checked *workload.Checked) {
+	if r.Simulation == nil {
+		return r.checkHistory(ctx)
+	}
+	// Computing takes no virtual time, so the check would never reach its time limit.
+	r.Simulation.InRealTime(func() { checked = r.checkHistory(context.Background()) })
+	return checked
+}
+
+func (r *run) checkHistory(ctx context.Context) *workload.Checked {
 	limit := checkLimit
 	if ctx.Err() != nil {
 		ctx, limit = context.WithoutCancel(ctx), interruptedCheckLimit

@@ -41,6 +41,13 @@ func NewDir(parent, name string) (string, error) {
 
 // save writes the verdict, the schedule, the script, the events, the history and the report.
 func (r *run) save(res *Result, checked *workload.Checked) error {
+	if r.Simulation != nil {
+		sections, wanted := r.Simulation.Describe()
+		if !wanted {
+			return nil
+		}
+		r.Settings = append(sections, r.Settings...)
+	}
 	err := errors.Join(
 		workload.WriteFile(filepath.Join(r.Dir, "verdict.json"), res.Verdict.Encode),
 		workload.WriteFile(filepath.Join(r.Dir, "events.jsonl"), r.Course.End().Write),

@@ -44,8 +44,8 @@ type Command struct {
 	Janitor *Janitor
 }
 
-// tree is a program with its descendants.
-type tree interface {
+// Tree is a program with its descendants. A simulated one has no handle, and a method Terminate.
+type Tree interface {
 	// Main returns the handle of the program's main process.
 	Main() *os.Process
 	Kill()
@@ -57,7 +57,7 @@ type tree interface {
 
 // Group is a running program with all its descendants. It is safe for concurrent use.
 type Group struct {
-	tree tree
+	tree Tree
 	done chan struct{}
 	// status and err are set before done is closed.
 	status syscall.WaitStatus
@@ -67,7 +67,7 @@ type Group struct {
 // Spawn starts a program, and returns once it has been executed.
 func Spawn(c Command) (*Group, error) { return spawn(c, startTree) }
 
-func spawn(c Command, start func(sandbox.Config) (tree, error)) (*Group, error) {
+func spawn(c Command, start func(sandbox.Config) (Tree, error)) (*Group, error) {
 	cfg, err := c.config()
 	if err != nil {
 		return nil, err
@@ -93,13 +93,20 @@ func spawn(c Command, start func(sandbox.Config) (tree, error)) (*Group, error) 
 		leave()
 		return nil, err
 	}
+	return follow(t, leave), nil
+}
+
+// Adopt returns the Group of a program that was started in another way.
+func Adopt(t Tree) *Group { return follow(t, func() {}) }
+
+func follow(t Tree, leave func()) *Group {
 	g := &Group{tree: t, done: make(chan struct{})}
 	go func() {
 		defer close(g.done)
 		defer leave()
 		g.status, g.err = t.Wait()
 	}()
-	return g, nil
+	return g
 }
 
 func (c Command) config() (sandbox.Config, error) {

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 )
 
-var starters = map[string]func(sandbox.Config) (tree, error){"native": startTree, "pgroup": startProcessGroup}
+var starters = map[string]func(sandbox.Config) (Tree, error){"native": startTree, "pgroup": startProcessGroup}
 
 // family has a grandchild, and prints a line when that runs.
 const family = `sh -c 'sleep 1000 & echo ready; wait' & wait`

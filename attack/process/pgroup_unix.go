@@ -41,7 +41,7 @@ func startDetached(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-func startProcessGroup(cfg sandbox.Config) (tree, error) {
+func startProcessGroup(cfg sandbox.Config) (Tree, error) {
 	if cfg.Isolation != nil {
 		return nil, sandbox.ErrNoNamespaces
 	}

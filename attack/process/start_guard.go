@@ -13,7 +13,7 @@ type guarded struct{ *sandbox.Process }
 
 func (g guarded) Main() *os.Process { return g.Program }
 
-func startTree(cfg sandbox.Config) (tree, error) {
+func startTree(cfg sandbox.Config) (Tree, error) {
 	p, err := sandbox.Start(cfg)
 	return guarded{p}, err
 }

@@ -12,6 +12,6 @@ import (
 
 var errUnsupported = fmt.Errorf("programs cannot be supervised on %s; use Linux (WSL 2 on Windows) or macOS", runtime.GOOS)
 
-func startTree(sandbox.Config) (tree, error) { return nil, errUnsupported }
+func startTree(sandbox.Config) (Tree, error) { return nil, errUnsupported }
 
 func startDetached(*exec.Cmd) error { return errUnsupported }

@@ -4,4 +4,4 @@ package process
 
 import "github.com/holdfastdb/holdfast/attack/sandbox"
 
-func startTree(cfg sandbox.Config) (tree, error) { return startProcessGroup(cfg) }
+func startTree(cfg sandbox.Config) (Tree, error) { return startProcessGroup(cfg) }

@@ -15,6 +15,10 @@ var wrappers = []string{"sh", "dash", "bash", "exe"}
 // Terminate sends SIGTERM to the servers of the group, which are its topmost processes that are not
 // shells. A shell would die at once, and take the server with it before that has cleaned up.
 func (g *Group) Terminate() {
+	if simulated, ok := g.tree.(interface{ Terminate() }); ok {
+		simulated.Terminate()
+		return
+	}
 	servers := findServers(g.PIDs())
 	if len(servers) == 0 {
 		_ = g.tree.Main().Signal(syscall.SIGTERM) // It may have ended.
