@@ -10,7 +10,8 @@ readonly ROTATION=.ci/rotation TURNS=4
 
 # These steps run as a whole, in their turn or if an input has changed. Each line has a step, its
 # turn, its nested module, and a regular expression for further inputs. The inputs of a module are
-# its files and the packages that it imports. The turns spread the CPU time evenly.
+# its files and the packages that it imports. The turns spread the CPU time evenly. The modules in
+# examples/simulate have no step, so their lines only say when vet and staticcheck check them.
 readonly ROTATING='
 scripts     0 -                      ^\.(ci|github)/|\.sh$|^deploy/
 lint        0 -                      \.([cm]?js|py|html)$|package(-lock)?\.json$|^\.ci/lint
@@ -19,6 +20,12 @@ prove       0 -                      ^spec/(lang|proof|prove|solver)/|\.spec$
 upgrade     0 -                      ^(kv/(feature|kvpb|etcdpb|datadir|wal|storage|machine|keyspace|placement|transfer|peer|node/envelope)|testsuite/live/released)/
 redis       1 testsuite/compat/redisclients ^kv/(redis|resp|lua|service)/
 attack      1 examples/attack        ^attack/
+register    1 examples/simulate/register    -
+raft        3 examples/simulate/raft        -
+memberlist  3 examples/simulate/memberlist  -
+holdfast    0 examples/simulate/holdfast    -
+etcd-server 2 examples/simulate/etcd        -
+nats        0 examples/simulate/nats        -
 install     1 deploy/dist            ^deploy/
 etcd        2 testsuite/compat/etcdclients  ^kv/(etcd|etcdpb|keyspace|service)/
 benchmarks  2 benchmarks             -
