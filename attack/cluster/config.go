@@ -9,8 +9,8 @@ import (
 type Network string
 
 const (
-	// Hosts gives each node a network namespace with an address and a host name of its own, at
-	// which the others reach all its ports.
+	// Hosts gives each node a network namespace with an address and a host name of its own, at which
+	// the others reach all its ports.
 	Hosts Network = "hosts"
 	// Namespaces gives each node a network namespace in which the named ports of 127.0.0.1 lead to
 	// the nodes that they belong to.

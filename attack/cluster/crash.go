@@ -22,8 +22,8 @@ type Crash struct {
 	Site    string
 	Undone  []string
 	TookOld bool
-	// Copy is a directory with the node's data as the crash left it, or "". It may have been
-	// removed to make room for later copies.
+	// Copy is a directory with the node's data as the crash left it, or "". It may have been removed
+	// to make room for later copies.
 	Copy string
 }
 

@@ -188,7 +188,6 @@ type Result struct {
 	Dir  string
 	Seed uint64
 	Took time.Duration
-	// Recovery says whether and when the server recovered. It is nil if the test has no steady
-	// load.
+	// Recovery says whether and when the server recovered. It is nil if the test has no steady load.
 	Recovery *recovery.Report
 }

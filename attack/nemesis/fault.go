@@ -118,8 +118,7 @@ type Fault struct {
 	Rate float64 `yaml:"rate,omitempty"`
 	// Mode fixes the variant of a fault that has several, such as "reset" for a Partition.
 	Mode string `yaml:"mode,omitempty"`
-	// Files is a pattern for the names or relative paths of the files that the kind Corrupt
-	// damages.
+	// Files is a pattern for the names or relative paths of the files that the kind Corrupt damages.
 	Files string `yaml:"files,omitempty"`
 	// Start is the command with which the kind Stop starts a node from then on, as in an upgrade.
 	Start string `yaml:"start,omitempty"`

@@ -32,13 +32,13 @@ const (
 	lowOffset  = 100 * time.Millisecond
 	highOffset = 5 * time.Minute
 	// A single node has no peer to wait for, so its crashes and disk errors come after singleQuiet,
-	// and its disk errors last about as long. The same goes for its kills if there are power
-	// losses, which can leave the same states and more.
+	// and its disk errors last about as long. The same goes for its kills if there are power losses,
+	// which can leave the same states and more.
 	singleQuiet = 500 * time.Millisecond
 	// Commands follow each other closely, so that other faults fall into them.
 	commandQuiet = 500 * time.Millisecond
-	// In a run of at least longRun, a node is sometimes absent for longAbsence, so that it falls
-	// too far behind for the log. Such faults take at most one of longShare parts of the time.
+	// In a run of at least longRun, a node is sometimes absent for longAbsence, so that it falls too
+	// far behind for the log. Such faults take at most one of longShare parts of the time.
 	longRun     = 90 * time.Second
 	longAbsence = 30 * time.Second
 	longShare   = 3
@@ -265,8 +265,7 @@ func (s *scheduler) draw(i int) Step {
 	case FullDisk:
 		step.Mode = []string{modeMild, modeMild, modeSevere}[s.drawn[i]%3]
 	case Clock:
-		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in
-		// turn.
+		// All orders of magnitude are equally likely. The clock is behind, ahead and flickering in turn.
 		size := float64(lowOffset) * math.Pow(float64(highOffset/lowOffset), s.rand.Float64())
 		step.Offset, step.Mode = time.Duration(size).Round(time.Millisecond), modeJump
 		if s.drawn[i]%3 == 2 && f.Offset == 0 {

@@ -120,8 +120,8 @@ type Operator interface {
 
 // Service is what the clients know about the cluster.
 type Service interface {
-	// Primaries returns the nodes that take the writes of the keys in use, beginning with that of
-	// the newest write, and how often another node has taken over such keys. It returns neither if
+	// Primaries returns the nodes that take the writes of the keys in use, beginning with that of the
+	// newest write, and how often another node has taken over such keys. It returns neither if
 	// several nodes take the writes of one key.
 	Primaries() (ids []uint64, failovers int)
 	// Watch follows the keys after a fault that has isolated some nodes at a time.
@@ -138,8 +138,8 @@ type Service interface {
 
 // Outage follows the keys that a fault may have made unavailable.
 type Outage interface {
-	// Unserved returns the keys of which no other node has acknowledged a write since the fault.
-	// The outage is over if there are none, and some write has been acknowledged.
+	// Unserved returns the keys of which no other node has acknowledged a write since the fault. The
+	// outage is over if there are none, and some write has been acknowledged.
 	Unserved() (keys []string, over bool)
 	// End stops following the keys. It reports whether a write has failed, or has been answered by
 	// a node of the fault.

@@ -49,9 +49,7 @@ func (f failure) only(items []item) Plan {
 	p := f.plan
 	p.Steps, p.Stalls = nil, nil
 	var kept []int
-	end := Calm
 	for _, it := range items {
-		end = max(end, it.to)
 		if !it.isStall {
 			kept = append(kept, it.index)
 		}
@@ -68,7 +66,7 @@ func (f failure) only(items []item) Plan {
 		}
 	}
 	if len(items) > 0 { // Without any, the workload may need all of its time.
-		p.For = min(p.For, end+aftermath).Round(time.Millisecond)
+		p.For = min(p.For, endOf(items)+aftermath).Round(time.Millisecond)
 	}
 	return p
 }
@@ -115,12 +113,12 @@ func (f failure) hastened(items []item) Plan {
 			}
 		}
 	}
-	p.For = min(f.plan.For, f.end(items)-idle+aftermath).Round(time.Millisecond)
+	p.For = min(f.plan.For, endOf(items)-idle+aftermath).Round(time.Millisecond)
 	return p
 }
 
-func (f failure) end(items []item) time.Duration {
-	return slices.MaxFunc(items, func(a, b item) int { return cmp.Compare(a.to, b.to) }).to
+func endOf(items []item) time.Duration {
+	return max(Calm, slices.MaxFunc(items, func(a, b item) int { return cmp.Compare(a.to, b.to) }).to)
 }
 
 // varied returns the plan with another seed, and with its nodes in another order unless that is

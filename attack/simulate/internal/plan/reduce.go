@@ -24,14 +24,17 @@ type Reducer struct {
 	stopped bool
 }
 
-// Reduce returns the smallest plan that it has seen fail (SIMPLAN-5). minimal is set if no attempt
-// to remove one more item has failed.
+// maxEffort bounds the factor by which each round without success tries more candidates.
+const maxEffort = 16
+
+// Reduce returns the smallest plan that it has seen fail (SIMPLAN-5). minimal is set if the failure
+// did not return without any one of its items.
 func (r *Reducer) Reduce(p Plan, course Course) (_ Plan, minimal bool) {
 	r.best = newFailure(p, course)
 	r.random = rand.New(rand.NewPCG(p.Seed, streamReduction))
 	r.try(r.best.only(nil))
 	r.cutTail()
-	for effort := 1; !r.stopped; effort *= 2 {
+	for effort := 1; !r.stopped; effort = min(2*effort, maxEffort) {
 		r.thinOut(effort)
 		if r.dropHistory(effort) {
 			effort = 1
