@@ -123,8 +123,7 @@ func (s *seedSearch) explainFailure(p plan.Plan, failed *outcome) {
 	if limit <= 0 {
 		return
 	}
-	fmt.Fprintf(os.Stderr, "simulate: %s has failed with seed %d; reducing the failure for up to %v (%s=0 skips that)\n",
-		t.Name(), p.Seed, limit.Round(time.Second), explainVariable)
+	s.announce("seed %d has a violation; reducing it for up to %v (%s=0 skips that)", p.Seed, limit.Round(time.Second), explainVariable)
 	began, runs := time.Now(), 0
 	namesNodes := func(f attack.Fault) bool { return strings.ContainsAny(f.Nodes, "0123456789") }
 	reducer := &plan.Reducer{Nodes: s.test.Nodes, Interchangeable: !slices.ContainsFunc(sourceFaults(&s.test), namesNodes)}
@@ -153,7 +152,7 @@ func (s *seedSearch) explainFailure(p plan.Plan, failed *outcome) {
 		ending = fmt.Sprintf("The time was up, so some may be unnecessary: %s allows more.", explainVariable)
 	}
 	t.Logf("%s reduced the %s and %s of seed %d to %s and %s with the same violation. %s\n\n%s\n%s\n\n%s",
-		plural.Of(runs, "run"), plural.Of(len(p.Steps), "fault"), plural.Of(len(failed.Course.Stalls), "stall"), p.Seed,
-		plural.Of(len(reduced.Steps), "fault"), plural.Of(len(reduced.Stalls), "stall"), ending,
+		plural.Of(runs, "run"), plural.Of(failed.Course.Injected(), "fault"), plural.Of(len(failed.Course.Stalls), "stall"), p.Seed,
+		plural.Of(kept.Course.Injected(), "fault"), plural.Of(len(reduced.Stalls), "stall"), ending,
 		describeEvents(kept.Course), kept.Details[0], kept.whereToLook())
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/simulate/internal/plan"
 	"github.com/holdfastdb/holdfast/attack/template"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // These variables make the test program a real node: the first has an expansion of nodeTemplate.
@@ -48,7 +49,9 @@ func (s *session) attackOnce(p *plan.Plan, command string) {
 	s.t.Helper()
 	test := s.testFor(p)
 	test.Start = []string{command}
-	attack.Run(withContext{s.t, extension.With(s.t.Context(), extension.Extension{Setup: s.server.Setup, Configure: s.configure})}, test)
+	ctx := extension.With(s.t.Context(), extension.Extension{Setup: s.server.Setup, Configure: s.configure})
+	res := attack.Run(withContext{s.t, ctx}, test)
+	s.t.Logf("seed %d: pass; %s in real time", p.Seed, plural.Of(res.OK, "operation"))
 }
 
 type withContext struct {

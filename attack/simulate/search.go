@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/nemesis"
@@ -39,7 +41,7 @@ func (s *session) conduct() {
 	case sel.requested || errors.Is(err, errOtherModules): // SIMULATE-4
 		t.Fatalf("simulate: %v\nTo use real processes instead, which do not repeat exactly, set %s=1.", err, realVariable)
 	default:
-		fmt.Fprintf(os.Stderr, "simulate: %s runs with real processes instead, because %v\n", t.Name(), err)
+		s.announce("using real processes instead, because %v", err)
 		s.attackForReal(sel)
 	}
 }
@@ -53,6 +55,8 @@ type seedSearch struct {
 
 	failed      bool
 	ran, passed int
+	// inconclusive is the first plan whose run has lacked the evidence for a pass, or nil.
+	inconclusive *plan.Plan
 	// undecided counts the seeds without a verdict.
 	undecided int
 	// total has the sums of all seeds, and the caveats of any.
@@ -72,6 +76,7 @@ func (s *seedSearch) run() {
 	t.Helper()
 	outcomes, stop := iter.Pull2(s.inOrder(s.count, func(i int) plan.Plan { return s.at(s.session, i) }))
 	defer stop()
+	shown := time.Now()
 	// Unlike the body of a loop over a function, this one counts as a helper of the test.
 	for p, o, more := outcomes(); more; p, o, more = outcomes() {
 		s.tally(&p, o)
@@ -83,6 +88,10 @@ func (s *seedSearch) run() {
 		}
 		if s.timeLeft() < 0 {
 			break
+		}
+		if time.Since(shown) > time.Minute {
+			shown = time.Now()
+			s.announce("%s so far", s.totals())
 		}
 	}
 	stop()
@@ -158,12 +167,13 @@ func (s *seedSearch) tally(p *plan.Plan, o *outcome) {
 	s.t.Helper()
 	s.ran++
 	s.t.Logf("seed %d: %s; %s, %s and %s in %.0f s, which took %.1f s of CPU; hash %s", p.Seed, o.headline(), plural.Of(o.Operations, "operation"),
-		plural.Of(len(p.Steps), "fault"), plural.Of(len(o.Course.Stalls), "stall"), o.Simulated.Seconds(), o.CPU.Seconds(), o.Hash)
+		plural.Of(o.Course.Injected(), "fault"), plural.Of(len(o.Course.Stalls), "stall"), o.Simulated.Seconds(), o.CPU.Seconds(), o.Hash)
 	switch o.Verdict {
 	case verdict.Pass:
 		s.passed++
 	case verdict.Vacuous:
 		s.t.Logf("%s", strings.Join(o.Details, "\n"))
+		s.inconclusive = cmp.Or(s.inconclusive, p)
 	}
 	for _, step := range p.Steps {
 		s.effective[step.Kind] = s.effective[step.Kind] || o.Evidence.Count(step.Kind.Counter()) > 0
@@ -191,18 +201,23 @@ func (o *outcome) headline() string {
 	return string(o.Verdict)
 }
 
+func (s *seedSearch) totals() string {
+	return fmt.Sprintf("%d of %s passed, with %s in %.0f s of virtual time and %.1f s of CPU", s.passed, plural.Of(s.ran, "seed"),
+		plural.Of(s.total.Operations, "operation"), s.total.Simulated.Seconds(), s.total.CPU.Seconds())
+}
+
+// announce prints a line at once. Package testing would hold it back, and drop it after a pass.
+func (s *session) announce(format string, args ...any) {
+	fmt.Fprintf(os.Stderr, "simulate: %s: %s\n", s.t.Name(), fmt.Sprintf(format, args...))
+}
+
 // summarize fails the test unless its seeds amount to a pass (SIMULATE-3).
 func (s *seedSearch) summarize() {
 	t := s.t
 	t.Helper()
-	t.Logf("%d of %s passed, with %s in %.0f s of virtual time and %.0f s of CPU", s.passed, plural.Of(s.ran, "seed"),
-		plural.Of(s.total.Operations, "operation"), s.total.Simulated.Seconds(), s.total.CPU.Seconds())
+	t.Logf("%s", s.totals())
 	if s.failed {
 		return
-	}
-	// A pass shows no logs, but whoever reads it must know what was not simulated.
-	for _, caveat := range s.total.caveats() {
-		fmt.Fprintf(os.Stderr, "simulate: %s: %s\n", t.Name(), caveat)
 	}
 	switch {
 	case s.ran < s.count:
@@ -210,11 +225,20 @@ func (s *seedSearch) summarize() {
 		s.failf("the time was up after %d of %s, which had no violation. Raise -timeout, and continue with:\n%s",
 			s.ran, plural.Of(s.count, "seed"), s.command(rest))
 	case 2*s.passed <= s.ran:
-		s.failf("inconclusive: only %d of %s had the evidence for a pass", s.passed, plural.Of(s.ran, "seed"))
+		kept := s.keep(*s.inconclusive, fmt.Sprint("seed-", s.inconclusive.Seed))
+		s.failf("inconclusive: only %d of %s had the evidence for a pass. The first that lacked it was seed %d.\n\n%s",
+			s.passed, plural.Of(s.ran, "seed"), s.inconclusive.Seed, kept.whereToLook())
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.effective)) {
 		if !s.effective[kind] && !slices.Contains(s.optionalKinds(), kind) {
 			s.failf("inconclusive: no %s had an effect in %s: %s", kind, plural.Of(s.ran, "seed"), kind.WhyRequired())
 		}
+	}
+	// Whoever reads a pass must know what it covers.
+	if !s.failed && !testing.Verbose() {
+		s.announce("%s", s.totals())
+	}
+	for _, caveat := range s.total.caveats() {
+		s.announce("%s", caveat)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/cluster"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/driver/exec"
+	httpdriver "github.com/holdfastdb/holdfast/attack/driver/http"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/internal/schedule"
 )
@@ -87,6 +88,27 @@ func TestAFaultWithoutAnEffectIsNoPass(t *testing.T) {
 	requireSimulations(t)
 	test := toyTest(t, 1, attack.Fault{Kind: "slow-sync"})
 	quickly(t, "1-2", test, toy{noSync: true}.server()).fails(`inconclusive: no slow-sync had an effect in 2 seeds`)
+}
+
+func TestSeedsWithoutEvidenceAreNoPass(t *testing.T) {
+	requireSimulations(t)
+	// Only node 1 has the data, so no other node takes over from it.
+	test := toyTest(t, 3)
+	test.Tolerates, test.Faults = nil, nil
+	test.Script = []attack.Step{{Fault: attack.Fault{Kind: "pause", Nodes: "1"}, Until: "failover"}}
+	quickly(t, "1-2", test, toy{}.server()).fails(`no other node acknowledged a write`, `(?s)inconclusive: only 0 of 2 seeds.*report: `)
+}
+
+// Goal: the faults that TestACorrectServerSurvivesAllFaults lacks work too.
+func TestWipesAndBursts(t *testing.T) {
+	requireSimulations(t)
+	test := toyTest(t, 2, attack.Fault{Kind: "wipe", Nodes: "1"}, attack.Fault{Kind: "corrupt", Nodes: "1"})
+	quickly(t, "1", test, toy{}.server()).fails(`seed 1: violation`)
+
+	test = toyTest(t, 1, attack.Fault{Kind: "burst"})
+	test.Client.(*httpdriver.Driver).Write = &httpdriver.Request{Method: "POST", Path: "/{key}", Body: "{value}"}
+	test.Load = &attack.SteadyLoad{Rate: 10}
+	quickly(t, "1", test, toy{}.server()).passes()
 }
 
 // Goal: a failure names its report, and its seed and its saved plan repeat it (SIMULATE-1,

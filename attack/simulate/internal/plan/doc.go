@@ -8,6 +8,6 @@
 //	SIMPLAN-2  A run that is given the stalls of another run of its plan takes the same course.
 //	SIMPLAN-3  Removing a fault or a stall from such a plan changes nothing before it.
 //	SIMPLAN-4  Stalls begin after Calm and end with the faults. Those that are drawn cover at most
-//	           a third of a node's time, plus the length of one.
+//	           a third of the time, plus the length of one.
 //	SIMPLAN-5  Reduce only returns a plan that it has seen fail in the same way.
 package plan

@@ -57,6 +57,16 @@ type Course struct {
 	Stalls []Stall
 }
 
+// Injected returns the number of steps that have begun.
+func (c Course) Injected() (count int) {
+	for _, f := range c.Faults {
+		if f.Began > 0 {
+			count++
+		}
+	}
+	return count
+}
+
 // Fault is what has become of a step. It is the zero value if the step was skipped.
 type Fault struct {
 	Began, Ended time.Duration

@@ -113,14 +113,14 @@ func TestListedStallsRepeatThoseThatWereDrawn(t *testing.T) {
 		}
 		require.Equal(t, before(drawn), before(play(f.only(slices.Delete(items, len(items)/2, len(items)/2+1)))))
 
-		var covered, until [4]time.Duration
+		var covered, until time.Duration
 		for _, stall := range drawn.Stalls {
 			require.Greater(t, stall.Began, Calm)
-			end := max(until[stall.Node], stall.Began+stall.For)
-			covered[stall.Node] += end - max(until[stall.Node], stall.Began)
-			until[stall.Node] = end
+			end := max(until, stall.Began+stall.For)
+			covered += end - max(until, stall.Began)
+			until = end
 		}
-		require.LessOrEqual(t, slices.Max(covered[:]), p.For/3+p.Physics.LongestStall)
+		require.LessOrEqual(t, covered, p.For/3+p.Physics.LongestStall)
 	}
 }
 

@@ -81,7 +81,8 @@ const (
 	meanRest = 10 * time.Second
 	// stallRange is the ratio of the longest stall of a plan to the shortest.
 	stallRange = 100
-	// stallShare is the inverse of the share of a node's time that stalls may cover (SIMPLAN-4).
+	// stallShare is the inverse of the share of the time that stalls may cover (SIMPLAN-4). It is
+	// for all nodes together, or those of a majority could stall in turn and never elect a leader.
 	stallShare = 3
 )
 
@@ -112,8 +113,11 @@ func (a *attention) visit(now, changed time.Duration, changes int) (due time.Dur
 
 // Staller chooses the stalls of one run. Its times count from the beginning of the workload.
 type Staller struct {
-	plan  *Plan
-	nodes []stalledNode
+	plan *Plan
+	// random has a stream for each node, by its ID.
+	random []*rand.Rand
+	// covered is the time during which some node has had a stall, up to coveredUntil.
+	covered, coveredUntil time.Duration
 	// ends has the ends of the drawn stalls that may be under way.
 	ends []time.Duration
 	// pending has the listed stalls that have not happened yet, by their places.
@@ -132,17 +136,11 @@ type listedStall struct {
 	visits int
 }
 
-type stalledNode struct {
-	random *rand.Rand
-	// covered is the time during which the node has had some stall, up to coveredUntil.
-	covered, coveredUntil time.Duration
-}
-
 // NewStaller returns the Staller of a plan, for nodes with the IDs from 1 to nodes.
 func NewStaller(p *Plan, nodes int) *Staller {
 	s := &Staller{plan: p, pending: map[string][]*listedStall{}, faults: make([]Fault, len(p.Steps)), changes: 1, changed: Calm}
 	for id := range uint64(nodes + 1) {
-		s.nodes = append(s.nodes, stalledNode{random: rand.New(rand.NewPCG(p.Seed, streamStalls+id<<8))})
+		s.random = append(s.random, rand.New(rand.NewPCG(p.Seed, streamStalls+id<<8)))
 	}
 	for _, stall := range p.Stalls {
 		s.pending[stall.Place] = append(s.pending[stall.Place], &listedStall{Stall: stall})
@@ -184,15 +182,15 @@ func (s *Staller) Visit(node uint64, place *Place, now time.Duration) (_ Stall, 
 		return s.takeListed(node, place, now)
 	}
 	if place.nodes == nil {
-		place.nodes = make([]attention, len(s.nodes))
+		place.nodes = make([]attention, len(s.random))
 	}
-	a, n := &place.nodes[node], &s.nodes[node]
+	a, random := &place.nodes[node], s.random[node]
 	physics := &s.plan.Physics
 	due, skip, isDue := a.visit(now, s.changed, s.changes)
 	if !isDue {
 		return Stall{}, false
 	}
-	a.restUntil, a.changes = now+time.Duration(n.random.ExpFloat64()*float64(meanRest)), s.changes
+	a.restUntil, a.changes = now+time.Duration(random.ExpFloat64()*float64(meanRest)), s.changes
 	chance := physics.Chances.Busy
 	switch {
 	case a.rareVisits > 0 && a.visits <= maxColdVisits:
@@ -202,19 +200,19 @@ func (s *Staller) Visit(node uint64, place *Place, now time.Duration) (_ Stall, 
 	}
 	// A stall only matters if the others get ahead meanwhile, so few may be under way at once.
 	s.ends = slices.DeleteFunc(s.ends, func(end time.Duration) bool { return end <= now })
-	if len(s.ends) >= physics.StallsAtOnce || n.random.Float64() >= chance {
+	if len(s.ends) >= physics.StallsAtOnce || random.Float64() >= chance {
 		return Stall{}, false
 	}
 	// All orders of magnitude are equally likely.
-	length := time.Duration(float64(physics.LongestStall) / math.Pow(stallRange, n.random.Float64()))
+	length := time.Duration(float64(physics.LongestStall) / math.Pow(stallRange, random.Float64()))
 	length = length.Round(10 * time.Microsecond)
-	added := max(0, now+length-max(now, n.coveredUntil))
-	if n.covered+added > now/stallShare+physics.LongestStall {
+	added := max(0, now+length-max(now, s.coveredUntil))
+	if s.covered+added > now/stallShare+physics.LongestStall {
 		return Stall{}, false
 	}
 	s.ends = append(s.ends, now+length)
-	n.covered += added
-	n.coveredUntil = max(n.coveredUntil, now+length)
+	s.covered += added
+	s.coveredUntil = max(s.coveredUntil, now+length)
 	// The earliest time that repeats this run also gives the stall most room in an edited one.
 	return Stall{Node: node, Place: place.Name, Edge: s.edge, Delay: due - s.edge.in(s.faults), Skip: skip, For: length, Began: now}, true
 }
