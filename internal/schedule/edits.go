@@ -76,6 +76,10 @@ var edits = []edit{
 	// All randomness comes from the schedule.
 	{file: "runtime/rand.go", old: "globalRand.state.Init(*seed)", new: "clear(seed[:]); @"},
 	{file: "runtime/rand.go", old: "func rand() uint64 {", new: "@ if s := seededStream(&seeded.other); s != nil { return seededDraw(s) };"},
+	// A goroutine starts threads at real times, so their generators must not draw from its stream.
+	{file: "runtime/rand.go", old: "mp.cheaprand = rand()", new: "mp.cheaprand = bootstrapRand()", before: "go1.27"},
+	{file: "runtime/rand.go", old: "mp.cheaprand = uint32(rand())", new: "mp.cheaprand = uint32(bootstrapRand())", since: "go1.27"},
+	{file: "runtime/rand.go", old: "mp.cheaprand64 = rand()", new: "mp.cheaprand64 = bootstrapRand()", since: "go1.27"},
 	{file: "runtime/rand.go", old: "func maps_rand() uint64 {", new: "@ if seeded.on { return seededMapOffset() };"},
 	{file: "runtime/select.go", old: "j := cheaprandn(uint32(norder + 1))", new: "j := uint32(seededRand(&seeded.order) % uint64(norder + 1))"},
 	{file: "math/rand/rand.go", old: "runtime_rand runtime.rand", new: "runtime_rand runtime.seededValue"},

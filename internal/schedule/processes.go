@@ -32,6 +32,7 @@ var processes = patch{
 		{file: proc, old: "\tmcall(park_m)", new: "@; simWoken(reason)"},
 		{file: "time/sleep.go", old: "func AfterFunc(d Duration, f func()) *Timer {", new: "@ f = simBind(f);"},
 		{file: seededFile, old: "func seededValue() uint64 {", new: "@ if s := &getg().sim; s.process != nil { return seededDraw(&s.values) };"},
+		{file: "runtime/rand.go", old: "func rand() uint64 {", new: "@ if gp := getg(); gp.bubble != nil && gp.sim.user() != nil { return seededDraw(&gp.sim.other) };"},
 		{file: seededFile, old: "func ScheduleLock() {", new: "@ if SimUser() == nil { return };"},
 
 		// Whatever would end the program ends only the process.

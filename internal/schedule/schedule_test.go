@@ -3,6 +3,7 @@ package schedule
 import (
 	cryptorand "crypto/rand"
 	"fmt"
+	"hash/maphash"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -47,7 +48,7 @@ func TestBubble(t *testing.T) {
 					case <-time.After(time.Second):
 						selected = "second"
 					}
-					fmt.Println("saw", id, selected, anyValue(byAddress), pool.Get(), rand.Uint64(), cryptorand.Text())
+					fmt.Println("saw", id, selected, anyValue(byAddress), pool.Get(), rand.Uint64(), cryptorand.Text(), maphash.MakeSeed())
 					pool.Put(&struct{ id int }{id})
 				}
 			})
