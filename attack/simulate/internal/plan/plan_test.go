@@ -3,6 +3,7 @@ package plan
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -156,6 +157,28 @@ func TestAFailureIsReducedToWhatItNeeds(t *testing.T) {
 		reduced++
 	}
 	require.GreaterOrEqual(t, reduced, 3)
+}
+
+// Goal: a plan is only called minimal after each of its items was tried against that very plan.
+// Method: the third fault is only needed for as long as the first one is there.
+func TestAnItemIsTriedAgainAfterAnotherWasRemoved(t *testing.T) {
+	p := Draw(testOf(nemesis.Pause), 1).WithStalls(nil)
+	p.Steps = p.Steps[:3]
+	for i := range p.Steps {
+		p.Steps[i].Source = i
+	}
+	r := Reducer{Nodes: 3, best: newFailure(p, play(p)), random: rand.New(rand.NewPCG(1, 1))}
+	r.Try = func(candidates []Plan) (int, Course, bool) {
+		has := func(source int) bool {
+			return slices.ContainsFunc(candidates[0].Steps, func(s Step) bool { return s.Source == source })
+		}
+		if has(1) && (has(2) || !has(0)) {
+			return 0, play(candidates[0]), true
+		}
+		return -1, Course{}, true
+	}
+	require.True(t, r.dropEach())
+	require.Equal(t, 1, r.best.plan.Size())
 }
 
 func TestAReductionThatIsCutShortKeepsTheFailure(t *testing.T) {

@@ -130,19 +130,25 @@ const (
 	attemptsPerItem = 30
 )
 
-// dropEach removes single items, and reports whether it has finished.
+// dropEach removes single items, and reports whether it has finished. A removal can make another
+// item unnecessary, so it goes round until it has tried each item of the final plan.
 func (r *Reducer) dropEach() (finished bool) {
+	fromEnd := 0
 	for needed := 0; needed < r.best.plan.Size() && !r.stopped; {
 		items := r.best.items()
-		i := len(items) - 1 - needed
+		fromEnd %= len(items)
+		i := len(items) - 1 - fromEnd
 		rest := slices.Delete(items, i, i+1)
 		candidates := []Plan{r.best.only(rest)}
 		for range attemptsPerItem - 1 {
 			candidates = append(candidates, r.vary(r.best.hastened(rest)))
 		}
-		if !r.try(candidates...) {
-			needed++
+		if r.try(candidates...) {
+			needed = 0
+			continue
 		}
+		needed++
+		fromEnd++
 	}
 	return !r.stopped
 }
