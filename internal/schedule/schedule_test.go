@@ -26,7 +26,17 @@ func TestBubble(t *testing.T) {
 		return
 	}
 	file := filepath.Join(t.TempDir(), "file")
+	// The runtime starts a thread when one is first locked. In some runs that happens within the
+	// bubble, which must not notice it.
+	lockThread := func() {
+		runtime.LockOSThread()
+		runtime.UnlockOSThread()
+	}
+	if os.Getenv("GOGC") == "1" {
+		lockThread()
+	}
 	synctest.Test(t, func(t *testing.T) {
+		lockThread()
 		var mu sync.Mutex
 		var pool sync.Pool
 		var wg sync.WaitGroup
