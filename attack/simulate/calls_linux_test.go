@@ -179,6 +179,16 @@ var callTable = []struct {
 		check(errors.Join(os.Link(name, name+"-hard"), os.Symlink(name, name+"-soft")))
 		return []any{must(os.ReadFile(name + "-hard")), must(os.ReadFile(name + "-soft")), filepath.Base(must(os.Readlink(name + "-soft")))}
 	}},
+	{"paths that lead upwards", "text, text, text", func(dir string) []any {
+		write(dir, "a", "text")
+		check(os.Mkdir(filepath.Join(dir, "d"), 0o755))
+		inner := int(must(os.Open(filepath.Join(dir, "d"))).Fd())
+		check(os.Symlink("../a", filepath.Join(dir, "d", "by-path")))
+		check(unix.Symlinkat("../a", inner, "by-descriptor"))
+		check(unix.Linkat(inner, "../a", inner, "../b", 0))
+		read := func(name string) []byte { return must(os.ReadFile(filepath.Join(dir, name))) }
+		return []any{read("d/by-path"), read("d/by-descriptor"), read("b")}
+	}},
 	{"allocate and map", "8192, mapped", func(dir string) []any {
 		file := must(os.Create(filepath.Join(dir, "a")))
 		check(unix.Fallocate(int(file.Fd()), 0, 0, 8192))

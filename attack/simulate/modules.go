@@ -14,7 +14,7 @@ import (
 
 // module is a module that the tests are built from.
 type module struct {
-	// Version is that of a replacement, if there is one. It is "" for a directory.
+	// Version is the replacement's version if the module is replaced, and "" for a directory.
 	Path, Version string
 }
 

@@ -41,6 +41,8 @@ const (
 
 // file is an open file or directory.
 type file struct {
+	// name is the node's absolute path at the time of opening.
+	name   string
 	flags  int
 	device device
 	// inode is known if the file was opened for writing.

@@ -153,6 +153,14 @@ var (
 	loopback   = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 )
 
+// destination replaces 0.0.0.0 with the loopback, as Linux does for what is sent there.
+func destination(to netip.AddrPort) netip.AddrPort {
+	if to.Addr() == anyAddress {
+		return netip.AddrPortFrom(loopback, to.Port())
+	}
+	return to
+}
+
 // route returns the host that has an address, or nil, and the address from which h reaches it.
 func (w *World) route(h *host, to netip.Addr) (target *host, source netip.Addr) {
 	if to.IsLoopback() {

@@ -3,9 +3,9 @@
 package kernel
 
 import (
-	"bytes"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -67,17 +67,44 @@ func atPaths(a access, args ...int) handler {
 // resolve replaces the path that follows the directory in an argument with a real one.
 func (r *request) resolve(arg int, a access) errno {
 	p, name := r.process, pathIn(r.call, arg+1)
+	dir := p.opened[r.Args[arg]]
+	usesDir := int32(r.Args[arg]) != unix.AT_FDCWD && !path.IsAbs(name)
 	switch {
-	case name != "" && (int32(r.Args[arg]) == unix.AT_FDCWD || path.IsAbs(name)):
-		name = p.realPath(name, a)
-	case int32(r.Args[arg]) != unix.AT_FDCWD && p.opened[r.Args[arg]] == nil:
+	case usesDir && dir == nil:
 		return unix.EBADF
-	case a == changes && name != "" && !p.opened[r.Args[arg]].private:
+	case !usesDir && name != "", leadsUpwards(name):
+		name = p.realPath(r.absolutePath(arg), a)
+	case usesDir && a == changes && !dir.private:
 		return unix.EROFS
 	}
 	r.withPath(arg+1, name)
 	return 0
 }
+
+// leadsUpwards reports whether Linux could leave the node's directories by following a path.
+func leadsUpwards(name string) bool { return slices.Contains(strings.Split(name, "/"), "..") }
+
+// absolutePath returns the node's name for the path that follows the directory in an argument. It
+// must be called before resolve.
+func (r *request) absolutePath(arg int) string {
+	name := pathIn(r.call, arg+1)
+	if dir := r.process.opened[r.Args[arg]]; dir != nil && !path.IsAbs(name) {
+		return path.Join(dir.name, name)
+	}
+	return r.process.absolute(name)
+}
+
+// resolveFile is resolve for a call whose first two arguments may name a device.
+func (r *request) resolveFile(a access) (device, errno) {
+	if d := devices[pathIn(r.call, 1)]; d != noDevice {
+		r.withPath(1, os.DevNull)
+		return d, 0
+	}
+	return noDevice, r.resolve(0, a)
+}
+
+// resolved returns the path that resolve has put into the second argument.
+func (r *request) resolved() string { return unix.ByteSliceToString(r.copies[1]) }
 
 func (p *Process) absolute(name string) string {
 	if path.IsAbs(name) {
@@ -130,11 +157,10 @@ const slowFlags = unix.O_SYNC | unix.O_DIRECT
 
 func (p *Process) open(c *call) (uintptr, errno) {
 	r := p.request(c)
-	f := &file{flags: int(c.Args[2]), device: devices[pathIn(c, 1)]}
+	f := &file{name: r.absolutePath(0), flags: int(c.Args[2])}
 	a := access(f.flags&(unix.O_WRONLY|unix.O_RDWR|unix.O_CREAT|unix.O_TRUNC) != 0)
-	if f.device != noDevice {
-		r.withPath(1, os.DevNull)
-	} else if e := r.resolve(0, a); e != 0 {
+	var e errno
+	if f.device, e = r.resolveFile(a); e != 0 {
 		return 0, e
 	}
 	c.Args[2] &^= slowFlags
@@ -142,7 +168,7 @@ func (p *Process) open(c *call) (uintptr, errno) {
 	if e != 0 {
 		return 0, e
 	}
-	if name := string(bytes.TrimSuffix(r.copies[1], []byte{0})); path.IsAbs(name) {
+	if name := r.resolved(); path.IsAbs(name) {
 		f.private = p.isPrivate(name)
 	} else {
 		f.private = p.opened[c.Args[0]].private
@@ -160,9 +186,7 @@ func (p *Process) open(c *call) (uintptr, errno) {
 
 func (p *Process) stat(c *call) (uintptr, errno) {
 	r := p.request(c)
-	if devices[pathIn(c, 1)] != noDevice {
-		r.withPath(1, os.DevNull)
-	} else if e := r.resolve(0, inspects); e != 0 {
+	if _, e := r.resolveFile(inspects); e != 0 {
 		return 0, e
 	}
 	_, e := r.execute()
@@ -170,11 +194,15 @@ func (p *Process) stat(c *call) (uintptr, errno) {
 	return 0, e
 }
 
-// symlink makes an absolute target real, so that Linux can follow the link.
+// symlink makes a target real if it is absolute or leads upwards, so that Linux follows the link
+// only within the node's directories, wherever the link is moved.
 func (p *Process) symlink(c *call) (uintptr, errno) {
 	r := p.request(c)
-	if target := pathIn(c, 0); path.IsAbs(target) {
+	switch target := pathIn(c, 0); {
+	case path.IsAbs(target):
 		r.withPath(0, p.realPath(target, changes))
+	case leadsUpwards(target):
+		r.withPath(0, p.realPath(path.Join(path.Dir(r.absolutePath(1)), target), changes))
 	}
 	if e := r.resolve(1, changes); e != 0 {
 		return 0, e
@@ -182,15 +210,14 @@ func (p *Process) symlink(c *call) (uintptr, errno) {
 	return r.perform()
 }
 
-// readLink undoes what symlink has done to the target.
+// readLink returns the node's name for a target that symlink has made real.
 func (p *Process) readLink(c *call) (uintptr, errno) {
 	r := p.request(c)
 	if e := r.resolve(0, inspects); e != 0 {
 		return 0, e
 	}
-	name := string(bytes.TrimSuffix(r.copies[1], []byte{0}))
 	real := make([]byte, unix.PathMax)
-	n, err := unix.Readlinkat(int(int32(c.Args[0])), name, real)
+	n, err := unix.Readlinkat(int(int32(c.Args[0])), r.resolved(), real)
 	if err != nil {
 		return 0, errnoOf(err)
 	}

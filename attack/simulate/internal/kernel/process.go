@@ -28,7 +28,7 @@ type Process struct {
 	start int
 	files
 	subscriptions []subscription
-	// losesPower is set if the end of the process is that of its host.
+	// losesPower is set if the process ends because its host loses power.
 	losesPower bool
 	// status is set before ended is closed.
 	status syscall.WaitStatus

@@ -218,9 +218,7 @@ func (s *socket) send(data []byte, to netip.AddrPort) (uintptr, errno) {
 
 // connect begins a connection of TCP, or sets the peer of a socket of UDP.
 func (s *socket) connect(to netip.AddrPort) errno {
-	if to.Addr() == anyAddress {
-		to = netip.AddrPortFrom(loopback, to.Port())
-	}
+	to = destination(to)
 	target, source := s.world.route(s.host, to.Addr())
 	if target == nil {
 		return unix.ENETUNREACH

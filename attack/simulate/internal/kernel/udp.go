@@ -44,9 +44,7 @@ func (s *socket) writeDatagram(data []byte, to netip.AddrPort) (uintptr, errno) 
 	if !to.IsValid() {
 		to = s.remote
 	}
-	if to.Addr() == anyAddress {
-		to = netip.AddrPortFrom(loopback, to.Port())
-	}
+	to = destination(to)
 	w := s.world
 	target, source := w.route(s.host, to.Addr())
 	switch {
