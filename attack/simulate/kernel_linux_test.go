@@ -66,14 +66,25 @@ func TestANodeCannotReachTheRealMachine(t *testing.T) {
 		Logf("read: %s", must(os.ReadFile(filepath.Join(dir, "given"))))
 		Logf("node %d wrote %s", n.ID, must(os.ReadFile(write(dir, "new", fmt.Sprint(n.ID)))))
 		_ = os.Remove(filepath.Join(dir, "given"))
+
+		// On the real machine, this path leads from the data directory to the outside.
+		upwards := strings.Repeat("../", 20) + dir
+		data := int(must(os.Open(n.Dir)).Fd())
+		check(unix.Mkdirat(data, upwards+"/by-descriptor", 0o755))
+		check(os.Symlink(upwards, "link"))
+		write("link", "by-link", "")
+		Logf("the node sees %d files", len(must(os.ReadDir(dir))))
+		_ = unix.Linkat(int(must(os.Open(filepath.Join(dir, "given"))).Fd()), "", data, "hard", unix.AT_EMPTY_PATH)
+		write(n.Dir, "hard", "changed")
 	})
 	for _, want := range []string{
 		"dial: connection refused; lookup: true; run: true", "n2 is [10.77.0.2]", "read: from outside", "node 1 wrote 1", "node 2 wrote 2",
+		"the node sees 3 files",
 	} {
 		require.Contains(t, logs, want)
 	}
-	require.FileExists(t, filepath.Join(dir, "given"))
-	require.NoFileExists(t, filepath.Join(dir, "new"))
+	require.Len(t, must(os.ReadDir(dir)), 1)
+	require.Equal(t, "from outside", string(must(os.ReadFile(filepath.Join(dir, "given")))))
 }
 
 // KERNEL-5
@@ -104,18 +115,21 @@ func TestAPauseStopsGoroutinesAndTimers(t *testing.T) {
 	require.Contains(t, logs, "a timer stood still for 3s")
 }
 
+// initialized is the origin of a monotonic clock, as many servers have one.
+var initialized = time.Now()
+
 func TestOnlyTheWallClockOfOneNodeIsShifted(t *testing.T) {
 	logs := observe(t, 2, func(n Node) {
 		go func() {
 			for last := time.Now(); ; last = time.Now() {
 				time.Sleep(time.Second)
 				if wall := time.Now().Round(0).Sub(last.Round(0)); wall > time.Minute {
-					Logf("node %d jumped by %v in %v", n.ID, wall-time.Second, time.Since(last))
+					Logf("node %d jumped by %v in %v, %v after the start", n.ID, wall-time.Second, time.Since(last), time.Since(initialized).Truncate(time.Minute))
 				}
 			}
 		}()
 	}, step(attack.Fault{Kind: "clock", Nodes: "2", Offset: time.Hour}))
-	require.Contains(t, logs, "node 2 jumped by 1h0m0s in 1s")
+	require.Contains(t, logs, "node 2 jumped by 1h0m0s in 1s, 0s after the start")
 	require.NotContains(t, logs, "node 1 jumped")
 }
 

@@ -11,8 +11,8 @@ const (
 	intercept6     = "@ if simIntercepts(trap) { return simCall(trap, a1, a2, a3, a4, a5, a6) };"
 )
 
-// processes lets the bubble of a schedule consist of simulated processes, whose kernel is that of
-// package attack/simulate. It needs Linux on amd64 or arm64.
+// processes lets the bubble of a schedule consist of simulated processes, for which package
+// attack/simulate provides the kernel. It needs Linux on amd64 or arm64.
 var processes = patch{
 	added: map[string]string{
 		"runtime/simulated.go":       "process/runtime.go.txt",
@@ -52,6 +52,8 @@ var processes = patch{
 		{file: "syscall/zsyscall_linux_" + runtime.GOARCH + ".go", old: "func Getpid() (pid int) {", new: "@ if true { return simPID() };"},
 		{file: "runtime/time.go", old: "func time_runtimeNow() (sec int64, nsec int32, mono int64) {", new: "@ if seeded.on { return simNow() };"},
 		{file: "time/time.go", old: "var startNano int64 = runtimeNano() - 1", new: "var startNano int64"},
+		// Outside of a bubble, Since and Until would compare a virtual time with the real one.
+		{file: "time/time.go", old: "&& !runtimeIsBubbled() {", new: "&& false {", all: true},
 
 		// A goroutine may be stalled wherever it synchronizes.
 		{file: "sync/mutex.go", old: "seededLock();", new: "@ m.simLocking();"},
