@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -23,12 +24,14 @@ import (
 	"github.com/holdfastdb/holdfast/attack"
 )
 
-// callTable has what programs do with sockets and files. Each function gets an empty
-// directory, and its results must be the same on Linux and in the simulation.
-var callTable = []struct {
+type callCase struct {
 	name, want string
 	do         func(dir string) []any
-}{
+}
+
+// callTable has what programs do with sockets and files. Each function gets an empty
+// directory, and its results must be the same on Linux and in the simulation.
+var callTable = []callCase{
 	{"dial a closed port", "connection refused", func(string) []any {
 		// A connection keeps its own port from being used by another test.
 		client, _ := connect()
@@ -196,6 +199,22 @@ var callTable = []struct {
 		copy(memory, "mapped")
 		check(errors.Join(unix.Msync(memory, unix.MS_SYNC), unix.Munmap(memory)))
 		return []any{must(file.Stat()).Size(), must(os.ReadFile(file.Name()))[:6]}
+	}},
+	{"grow a mapping", "true, grown", func(dir string) []any {
+		file := must(os.Create(filepath.Join(dir, "a")))
+		check(file.Truncate(8192))
+		memory := must(unix.Mmap(int(file.Fd()), 0, 4096, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+		// The second result is whichever size is still in its register.
+		_, size, _ := unix.Syscall6(unix.SYS_MREMAP, uintptr(unsafe.Pointer(&memory[0])), 4096, 4096, 0, 0, 0)
+		memory = must(unix.Mremap(memory, 8192, unix.MREMAP_MAYMOVE))
+		copy(memory[4096:], "grown")
+		check(unix.Munmap(memory))
+		return []any{size == 4096, must(os.ReadFile(file.Name()))[4096:4101]}
+	}},
+	{"identify the process", "true, true", func(string) []any {
+		pid, _, _ := unix.Syscall(unix.SYS_GETPID, 0, 0, 0)
+		user, _, _ := unix.Syscall(unix.SYS_GETEUID, 0, 0, 0)
+		return []any{int(pid) == os.Getpid(), int(user) == os.Geteuid()}
 	}},
 	{"lock a file twice", "resource temporarily unavailable, ok", func(dir string) []any {
 		name := write(dir, "a", "")

@@ -155,6 +155,7 @@ func TestADeadProcessChangesNoFile(t *testing.T) {
 		}
 		file, other := must(os.OpenFile(write(".", "mapped", "alive"), os.O_RDWR, 0)), must(os.Open("mapped"))
 		memory := must(unix.Mmap(int(file.Fd()), 0, 5, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+		memory = must(unix.Mremap(memory, 1<<20, unix.MREMAP_MAYMOVE))
 		check(unix.Flock(int(file.Fd()), unix.LOCK_EX))
 		go func() {
 			_ = unix.Flock(int(other.Fd()), unix.LOCK_EX)
@@ -163,6 +164,20 @@ func TestADeadProcessChangesNoFile(t *testing.T) {
 		}()
 	}, step(attack.Fault{Kind: "kill"}))
 	require.Contains(t, logs, `the file has "alive"`)
+}
+
+// Goal: a package-level table of locked files does not make a start wait for an earlier one.
+func TestEachStartSeesOtherNamesForItsFiles(t *testing.T) {
+	var earlier os.FileInfo
+	var earlierDir string
+	logs := observe(t, 1, func(n Node) {
+		info := must(os.Stat(write(n.Dir, "lock", "")))
+		if !n.First {
+			Logf("same path: %v, same file: %v", n.Dir == earlierDir, os.SameFile(info, earlier))
+		}
+		earlier, earlierDir = info, n.Dir
+	}, step(attack.Fault{Kind: "kill"}))
+	require.Contains(t, logs, "same path: false, same file: false")
 }
 
 // Goal: a peer learns of a kill at once, and of a power loss only after the host is back.

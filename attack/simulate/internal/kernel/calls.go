@@ -83,7 +83,7 @@ func (w *World) Call(c call) (uintptr, errno) {
 var takesAddress = map[uintptr]bool{
 	unix.SYS_MMAP: true, unix.SYS_MUNMAP: true, unix.SYS_MADVISE: true, unix.SYS_MPROTECT: true, unix.SYS_MSYNC: true,
 	unix.SYS_GETCWD: true, unix.SYS_CHDIR: true, unix.SYS_STATFS: true, unix.SYS_TRUNCATE: true, unix.SYS_UNAME: true,
-	unix.SYS_SYSINFO: true, unix.SYS_GETRANDOM: true, unix.SYS_NANOSLEEP: true,
+	unix.SYS_SYSINFO: true, unix.SYS_GETRANDOM: true, unix.SYS_NANOSLEEP: true, unix.SYS_MREMAP: true, unix.SYS_SYMLINKAT: true,
 }
 
 // refuse fails a call that is not simulated (KERNEL-2).
@@ -120,6 +120,8 @@ func init() {
 
 func succeed(*Process, *call) (uintptr, errno) { return 0, 0 }
 
+func execute(_ *Process, c *call) (uintptr, errno) { return c.Execute() }
+
 // The size of each host.
 const (
 	memoryBytes    = 16 << 30
@@ -130,6 +132,9 @@ const (
 var systemCalls = map[uintptr]handler{
 	unix.SYS_SETRLIMIT:   succeed,
 	unix.SYS_SCHED_YIELD: succeed,
+	unix.SYS_GETPID:      func(*Process, *call) (uintptr, errno) { return uintptr(os.Getpid()), 0 },
+	unix.SYS_GETUID:      execute,
+	unix.SYS_GETEUID:     execute,
 	unix.SYS_GETRLIMIT:   func(_ *Process, c *call) (uintptr, errno) { return getLimit(c, 0, 1) },
 	unix.SYS_PRLIMIT64:   func(_ *Process, c *call) (uintptr, errno) { return getLimit(c, 1, 3) },
 	unix.SYS_GETRUSAGE: func(_ *Process, c *call) (uintptr, errno) {

@@ -93,6 +93,7 @@ var fileCalls = map[uintptr]handler{
 	unix.SYS_IOCTL:           func(*Process, *call) (uintptr, errno) { return 0, unix.ENOTTY },
 
 	unix.SYS_MMAP:     (*Process).mapMemory,
+	unix.SYS_MREMAP:   (*Process).remapMemory,
 	unix.SYS_MUNMAP:   (*Process).unmapMemory,
 	unix.SYS_MSYNC:    func(p *Process, c *call) (uintptr, errno) { return p.request(c).perform() },
 	unix.SYS_MPROTECT: func(p *Process, c *call) (uintptr, errno) { return p.request(c).perform() },
@@ -191,14 +192,16 @@ func readEntries(fd int) (entries [][]byte, _ errno) {
 
 func (r *request) stat() (uintptr, errno) {
 	_, e := r.execute()
-	r.process.setTimes(argument[unix.Stat_t](r.call, 1))
+	r.process.virtualize(argument[unix.Stat_t](r.call, 1))
 	return 0, e
 }
 
 func (p *Process) touch(f *file) { p.host.modified[f.inode] = p.host.wallClock() }
 
-// setTimes replaces the real times of a file with virtual ones.
-func (p *Process) setTimes(stat *unix.Stat_t) {
+// virtualize replaces the real times of a file with virtual ones. Each start sees another device,
+// because SQLite keeps a package-level table of the files that it has locked.
+func (p *Process) virtualize(stat *unix.Stat_t) {
+	stat.Dev = uint64(p.PID)
 	modified, known := p.host.modified[stat.Ino]
 	if !known || stat.Mode&unix.S_IFMT != unix.S_IFREG {
 		modified = p.world.began
@@ -262,6 +265,15 @@ func (p *Process) mapMemory(c *call) (uintptr, errno) {
 		}
 		return address, e
 	})(p, c)
+}
+
+func (p *Process) remapMemory(c *call) (uintptr, errno) {
+	address, e := c.Execute()
+	if _, isFile := p.mapped[c.Args[0]]; isFile && e == 0 {
+		delete(p.mapped, c.Args[0])
+		p.mapped[address] = c.Args[2]
+	}
+	return address, e
 }
 
 func (p *Process) unmapMemory(c *call) (uintptr, errno) {

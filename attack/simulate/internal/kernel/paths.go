@@ -190,7 +190,7 @@ func (p *Process) stat(c *call) (uintptr, errno) {
 		return 0, e
 	}
 	_, e := r.execute()
-	p.setTimes(argument[unix.Stat_t](c, 2))
+	p.virtualize(argument[unix.Stat_t](c, 2))
 	return 0, e
 }
 
