@@ -30,15 +30,23 @@ func server(wrap func(*raft.NetworkTransport) raft.Transport) simulate.Server {
 	}}
 }
 
-// TestFinding fails with enough seeds.
+// TestFinding fails with enough seeds, because of the bug in BUG.md.
 func TestFinding(t *testing.T) { simulate.Run(t, test, server(nil)) }
 
-// TestControl passes.
-func TestControl(t *testing.T) { simulate.Run(t, test, server(boundCommits)) }
+// TestHeartbeats avoids that bug, and fails with many more seeds, because of
+// https://github.com/hashicorp/raft/issues/695.
+func TestHeartbeats(t *testing.T) {
+	simulate.Run(t, test, server(func(tcp *raft.NetworkTransport) raft.Transport { return boundCommits(tcp) }))
+}
 
-// boundCommits works around the bug: it lowers the commit index of each request to the last entry
-// that the request has matched.
-func boundCommits(tcp *raft.NetworkTransport) raft.Transport {
+// TestControl avoids both bugs, and passes.
+func TestControl(t *testing.T) {
+	simulate.Run(t, test, server(func(tcp *raft.NetworkTransport) raft.Transport { return queuedHeartbeats{boundCommits(tcp)} }))
+}
+
+// boundCommits lowers the commit index of each request to the last entry that the request has
+// matched.
+func boundCommits(tcp *raft.NetworkTransport) boundedTransport {
 	bounded := boundedTransport{tcp, make(chan raft.RPC)}
 	go func() {
 		for rpc := range tcp.Consumer() {
@@ -57,3 +65,10 @@ type boundedTransport struct {
 }
 
 func (t boundedTransport) Consumer() <-chan raft.RPC { return t.requests }
+
+// queuedHeartbeats passes heartbeats to the main loop, like all other requests. The library's
+// handler would run beside that loop, and could raise the term with which a deposed leader then
+// appends its entries.
+type queuedHeartbeats struct{ boundedTransport }
+
+func (queuedHeartbeats) SetHeartbeatHandler(func(raft.RPC)) {}
