@@ -58,9 +58,9 @@ fuzz: ## run each fuzz target for FUZZTIME (25000x inputs, or a time)
 fmt: ## format all Go files
 	go tool -modfile=tools.mod gofumpt -w .
 
-generate: ## generate Go code from the .proto files, and the manual's pages of commands and settings
+generate: ## generate Go code from the .proto files, and the manual's page of settings
 	go run -modfile=tools.mod ./internal/tools/_protogen
-	go test -count=1 ./cmd/holdfast -run TestReferencePagesAreCurrent -rewrite-reference
+	go test -count=1 ./cmd/holdfast -run TestSettingsPageIsCurrent -rewrite-reference
 
 tidy: ## tidy go.mod and tools.mod
 	go mod tidy

@@ -186,7 +186,7 @@ func (o *maelstromFlags) run(ctx context.Context, t *terminal) error {
 // flagMistake returns a usage error if err is a mistake in an option, and otherwise nil.
 func flagMistake(err error) error {
 	if mistake, ok := errors.AsType[*driver.SettingError](err); ok {
-		return exit.Usagef("docs/test-your-system/commands.md describes all flags", "--%s: %v", mistake.Path[0], mistake)
+		return exit.Usagef("`holdfast attack maelstrom --help` describes all flags", "--%s: %v", mistake.Path[0], mistake)
 	}
 	return nil
 }
