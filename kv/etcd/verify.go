@@ -107,7 +107,10 @@ func (sp *space) verifyAddresses() (refused bool, err error) {
 	return refused, nil
 }
 
-// findMistake returns why an address must not be served, or "".
+// findMistake returns why an address must not be served, or "". A keyspace is created by use,
+// because released start commands rely on that, so a mistyped name has to be detected instead. The
+// evidence is in the member lists, which older versions write too, and which include nodes that are
+// down.
 func (sp *space) findMistake(a *address) (string, error) {
 	if a.Guessed {
 		r, err := sp.send(sp.stopping, &etcdpb.Query{Summary: true}, 0)

@@ -28,6 +28,10 @@ type Laggard struct {
 
 // CatchUp pauses the writes of a node while they keep a follower from catching up (FLOW-6). The
 // zero value is ready for use.
+//
+// A follower that is behind gets only the bandwidth that writes leave, which under overload is
+// none. Its replicas are judged together, because they share a link. Pacing the writes by its
+// acknowledgements would be smoother, but one bad follower could then slow its group without bound.
 type CatchUp struct {
 	before []baseline
 	// pause is the length of the current cycle's pause, which may grow to maxPause. It lets the

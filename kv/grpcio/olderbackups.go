@@ -36,7 +36,8 @@ var errOlderBackup = status.Error(codes.PermissionDenied,
 // lost, and asks again. Any other client skips the field, and goes on to SNAPSHOT_TAKE. Later
 // releases say that they know keyspaces, and are not probed.
 //
-// An older program passes if the response really is lost. A newer one is never refused.
+// An older program passes if the response really is lost. A newer one is never refused, since that
+// would break backup jobs that work.
 type olderBackups struct {
 	// execute runs a request on this node.
 	execute func(context.Context, *kvpb.Request) *kvpb.Response

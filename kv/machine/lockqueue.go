@@ -176,6 +176,10 @@ func (q *LockQueue) drop(m *queueMember) {
 // lockQueues is the index of the queues that were read most recently. It is not replicated state:
 // like the row cache, it only repeats what the engine has. An empty queue stays in the index,
 // because a scan of a busy lock would have to skip the tombstones of all its earlier holders.
+//
+// The engine cannot have the queues in order, because it sorts keys by name and not by version, and
+// clients of all releases must agree on those names. A client scans the queue itself if its node is
+// too old to have the index, or if the index has no room.
 type lockQueues struct {
 	// limits is nil until the first queue is added.
 	limits         *Limits

@@ -27,6 +27,9 @@ type Digest struct {
 // Digester computes a Digest on request (REP-25). The state hash only covers what was written, so
 // it cannot show that the stored records of two replicas have come to differ. A digest is the
 // checksum of a Raft snapshot, and so covers every kind of record without knowing it.
+//
+// A comparison needs no log entry and no pause. The leader sends the index of its last entry on the
+// channel of the entries, so no follower can have passed that index.
 type Digester struct {
 	*core
 	state  *machineState

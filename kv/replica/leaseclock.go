@@ -31,6 +31,11 @@ const (
 // measures the elapsed time on its own clock, and proposes it as a command (REP-20) on three
 // occasions: when something is due to expire, ahead of writes that might start a TTL, and
 // periodically.
+//
+// A TTL starts at the current lease time, which lags behind the leader's clock, so the next advance
+// includes time from before the write. Every TTL has a margin for that, and the advance ahead of
+// writes keeps the margin small. That advance shares their sync. It precedes all kinds of writes,
+// so that no new operation can forget the rule.
 type leaseClock struct {
 	*core
 	state  *machineState

@@ -21,7 +21,8 @@ const (
 
 // Conn is a connection whose other end has shown a certificate. It is closed when the verdict on
 // that certificate changes (SEC-4): an accepted certificate expires or loses its CA, or a rejected
-// certificate becomes acceptable, so that its owner connects again.
+// certificate becomes acceptable, so that its owner connects again. Closing the connection covers
+// every protocol, and costs nothing for each request.
 type Conn struct {
 	*tls.Conn
 	of *Credentials

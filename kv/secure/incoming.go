@@ -108,7 +108,8 @@ func clientOf(l *loaded, cert *x509.Certificate) Client {
 }
 
 // maxConcurrentHandshakes returns how many handshakes may use a CPU at the same time. The other
-// half of the CPUs is left to the node.
+// half of the CPUs is left to the node. A limit for each address would not do, because all clients
+// behind a gateway share one.
 func maxConcurrentHandshakes() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
 // handshakeConn is a connection during its handshake. While it waits for input, it gives its slot

@@ -39,7 +39,8 @@ type reloader struct {
 
 // Refresh reloads the files if they have changed, and closes the connections that are no longer
 // trusted. It runs before each outgoing connection, and every RefreshEvery while any connection is
-// open. A node also calls it regularly.
+// open. A node also calls it regularly. It does not wait for SIGHUP, because that signal must still
+// end a process whose terminal is closed.
 func (c *Credentials) Refresh() {
 	c.reloader.lock <- struct{}{}
 	c.reload()

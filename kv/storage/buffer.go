@@ -15,6 +15,8 @@ import (
 // as the applied index and the sessions, reach Pebble only once.
 //
 // Two tables alternate, so that writers can continue while one table is handed over to Pebble.
+// The buffer needs no log: a crash loses a suffix of the batches, as it does with an unflushed
+// memtable. Its cost is that a scan or a snapshot must first wait until the buffer is applied.
 type writeBuffer struct {
 	// limit is the size at which a table is handed over.
 	limit int

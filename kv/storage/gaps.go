@@ -13,8 +13,9 @@ import (
 
 // Pebble keeps tombstones and overwritten versions until a compaction drops them, and an iterator
 // steps over them one by one. A range deletion does not help within the memtable or the table that
-// has it. So the engine remembers where scans have found only such entries, and later scans seek
-// past those places (STO-5).
+// has it, and compacting the range would rewrite unrelated data and finish too late. So the engine
+// remembers where scans have found only such entries, as before the head of a queue, and later
+// scans seek past those places (STO-5).
 
 const (
 	// maxGapBytes bounds the memory of a gapSet. gapOverhead is added for each gap, which also keeps

@@ -92,6 +92,10 @@ func (o *PebbleOptions) setDefaults() {
 }
 
 // options translates PebbleOptions to Pebble's own options.
+//
+// Pebble's separation of values stays off. Keyspaces store their values in the order of revisions,
+// so compactions already rewrite each value only about once. The price of that order is that a list
+// which does not fit in memory reads its values from all over the disk.
 func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 	o := &pebble.Options{
 		FS:       fs,

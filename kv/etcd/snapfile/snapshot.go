@@ -69,7 +69,8 @@ func New(ctx context.Context, c Contents, progress Progress) (_ *Snapshot, err e
 	slices.SortFunc(c.Leases, func(a, b Lease) int { return cmp.Compare(uint64(a.ID), uint64(b.ID)) })
 	c.Leases = slices.CompactFunc(c.Leases, func(a, b Lease) bool { return a.ID == b.ID })
 	s := &Snapshot{Revision: c.Revision, Leases: len(c.Leases), contents: c, progress: progress}
-	// The first page says where the last ones are. A rehearsal with blank values finds that out.
+	// The file is sent while it is written, but its first page must have the positions of the last
+	// ones. A first pass therefore writes blank values of the same sizes to nowhere, to learn them.
 	var blank []byte
 	s.layout, err = s.write(ctx, io.Discard, func(visit func(Entry) error) error {
 		return c.Entries(false, func(e Entry) error {

@@ -23,6 +23,9 @@ type Secure struct {
 
 // Open wraps open with TLS. node is the expected node, or 0 for any node of the cluster. deadAfter
 // is the timeout given to KeepAlive, which gRPC cannot apply to these connections itself.
+//
+// The handshake happens below gRPC, so that a node can fall back to a plain connection while its
+// cluster migrates to TLS, and so that the error about a wrong certificate reaches the user.
 func (s *Secure) Open(open Func, node uint64, deadAfter time.Duration) Func {
 	if open == nil {
 		open = TCP

@@ -10,7 +10,9 @@ import (
 // A reservation that ends without a write owes the time for which it has held its keys. As much
 // time without such a reservation pays the debt off, and while it is high, no reservation of that
 // kind is granted (RES-7). It does not matter whether a write has waited on this node: a client
-// that writes to all nodes in turn would otherwise lose a share of its time on each.
+// that writes to all nodes in turn would otherwise lose a share of its time on each. Such a
+// reservation is denied instead of queued, because a reader that waited on one node would hold its
+// keys on the others.
 
 // maxSteps bounds what the ID of a reservation can add to the tolerated debt.
 const maxSteps = 8

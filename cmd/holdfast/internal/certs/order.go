@@ -54,8 +54,8 @@ func (x *order) prepare(o *Options, ca issuer, existing directories, now time.Ti
 		x.files = append(x.files, file{secure.CAFile, authorities, 0o644})
 	}
 	if previous := secure.KeyOf(old.chain, old.key); previous != nil {
-		// Two files cannot be replaced at once, so the key file fits both certificates in between
-		// (CERTS-5).
+		// A renewal has a new key, or a stolen one would survive the replacement of the CA. Two files
+		// cannot be replaced at once, so the key file fits both certificates in between (CERTS-5).
 		x.files = append(x.files, file{secure.KeyFile, slices.Concat(previous, key), 0o600})
 	}
 	x.files = append(x.files, file{secure.CertificateFile, certificate, 0o644}, file{secure.KeyFile, key, 0o600})

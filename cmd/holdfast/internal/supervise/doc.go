@@ -9,10 +9,13 @@
 //	        └─ witness (only with a controlling terminal)
 //
 // The command stays in the caller's process group, as under flock(1), so terminals, pipelines and
-// job control work as they would without the caller. The supervisor moves to a session of its own,
-// where signals for that group do not reach it. It finds the command's processes by ancestry, not
-// by group, which also covers programs that create groups of their own, such as timeout(1). The
-// witness reports to the caller whether a signal went to the whole group, as Ctrl-C does.
+// job control work as they would without the caller. A group of its own would be easier to signal,
+// but would have to take over the terminal, which breaks pagers and Ctrl-C for the calling script.
+//
+// The supervisor moves to a session of its own, where signals for that group do not reach it. It
+// finds the command's processes by ancestry, not by group, which also covers programs that create
+// groups of their own, such as timeout(1). The witness reports to the caller whether a signal went
+// to the whole group, as Ctrl-C does.
 //
 // Linux makes the supervisor the parent of orphaned descendants. macOS cannot, so there a command
 // without a terminal gets its own process group, and with a terminal a process that was orphaned
