@@ -4,7 +4,8 @@
 # The script that sources this file defines the following, and ends with `main "$@"`:
 #
 #   STEPS        the names of the steps, in the order in which they should start
-#   step_NAME    a function for each step, with its description in a comment on the first line
+#   step_NAME    a function for each step, with its description in a comment on the first line.
+#                -l also prints the comments below it that begin with "Variables:"
 #   JOBS         how many steps may run at the same time
 #   LOGS         the directory for the output of each step and for the summary
 #   AFTER        optional, entries "STEP: OTHER...": STEP waits for those of the others that run
@@ -47,6 +48,7 @@ list() {
 	local step
 	for step in "${STEPS[@]}"; do
 		printf '  %-12s %s\n' "$step" "$(about "$step")"
+		sed -n "/^step_$step() {/,/^}/s/^	# Variables:/                /p" "$SCRIPT"
 	done
 }
 
