@@ -7,4 +7,7 @@
 //
 // A [Call] is plain data, and an [Attempt] turns what a client has seen into the operations of a
 // history, so real clients can execute the same plans as simulated ones.
+//
+// Two situations remove the passing faults around them, because they need nearly all their calls to
+// succeed: a deposed leader that a client still trusts, and a dense burst of writes and lists.
 package ranges
