@@ -236,6 +236,7 @@ func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
 		streams.Talk("  redis-cli %s%s get user1", redisArguments(o.redis), redisTLS)
 	}
 	if o.etcd != "" {
+		streams.Talk("Clients of etcd have keys of their own:")
 		streams.Talk("  etcdctl%s put a 1", etcdArguments(o.etcd, c.certs.operator()))
 	}
 	if o.noShell {

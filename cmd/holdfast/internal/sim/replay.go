@@ -127,8 +127,8 @@ func replay(streams *style.Streams, path, dir string, trace, asJSON bool) error 
 	// A live run has no trace hash, and one simulated run says little about its failure.
 	if recorded.TraceHash != "" && recorded.Failed() && !now.Failed() && r.Verdict.Outcome != verdict.Unknown {
 		streams.Talk("\nThe failure is gone: the saved run ended in %q, but this program executes its plan without one.\n"+
-			"A change can also hide a failure by reordering events, so try other seeds too: holdfast sim replay %s --seeds 100",
-			recorded.Outcome, path)
+			"A change can also hide a failure by reordering events, so try other seeds too: %s sim replay %s --seeds 100",
+			recorded.Outcome, program(), path)
 		return nil
 	}
 	if changed {
