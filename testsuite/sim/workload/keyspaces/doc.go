@@ -15,9 +15,8 @@
 //     range add up to the range at its first page.
 //   - A lease expires with the entry that the model predicts, not before its TTL has passed in real
 //     time, and at the latest soon after healing.
-//   - When a stream names a revision, its watch has received exactly the events up to that revision.
-//     A watch ends only for a reason. After healing it catches up, and gets the progress that it
-//     asks for.
+//   - When a stream names a revision, its watch has received exactly the events up to it. A watch
+//     ends only for a reason. After healing it catches up, and gets the progress that it asks for.
 //
 // Clients read only a small part of the state. The oracle therefore also audits the records of each
 // replica after restarts, Raft snapshots, upgrades and sweeps, and requires in the end that
