@@ -90,12 +90,14 @@ func (l *lasting) play(ctx context.Context) error {
 	for sleep.For(watching, samplePause) {
 		canaries.compare(r.Cluster.Statuses())
 	}
+	// The canaries end now, but a node that is starting can keep its supervisor much longer.
+	ended := time.Now()
 	running.Wait()
 	for _, c := range canaries.all {
 		switch {
 		case !l.couldServe(voters[c.group]):
 			r.Count("partitions that lasting faults may stop", 1)
-		case c.starved(time.Now()):
+		case c.starved(ended):
 			r.Report(verdict.Violationf(OracleSelfHarm, "outage", "partition %d could serve, but no write has succeeded for %v: %v\n%s",
 				c.group, starvedAfter, c.lastError, r.Cluster.Describe()))
 		default:
