@@ -144,6 +144,33 @@ func TestLostSessionMovesOnlySettledWrites(t *testing.T) {
 	s.idle()
 }
 
+// CORE-15: a lost session is replaced at once, unless the previous one was lost too before any write.
+func TestEvictedSessionsAreReopenedWithABackoff(t *testing.T) {
+	s := withSession(t, 1, nil)
+	reopen := func(id uint64) {
+		open := s.next()
+		require.Equal(t, kvpb.RequestKind_OPEN_SESSION, open.Request.Kind)
+		s.answer(open, &kvpb.Response{Code: kvpb.Code_OK, Session: id})
+	}
+	s.put()
+	s.code(s.next(), kvpb.Code_SESSION_UNKNOWN)
+	reopen(200)
+	for doublings := range 3 {
+		backoff := s.c.cfg.RetryBackoffMin << doublings
+		s.code(s.next(), kvpb.Code_SESSION_UNKNOWN)
+		s.wait(backoff/2 - 1)
+		require.Empty(t, s.sent)
+		s.wait(backoff/2 + 1)
+		reopen(300 + uint64(doublings))
+	}
+	s.code(s.next(), kvpb.Code_OK)
+	require.Equal(t, OK, s.completion().Outcome)
+
+	s.put()
+	s.code(s.next(), kvpb.Code_SESSION_UNKNOWN)
+	reopen(400)
+}
+
 // A canceled write has its true outcome, whether it was never sent, was rejected, or is in flight.
 // A read is never Unknown.
 func TestCancelByState(t *testing.T) {

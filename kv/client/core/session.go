@@ -26,6 +26,8 @@ type session struct {
 	// keep-alives since the last write.
 	refreshed      env.Instant
 	idleKeepAlives int
+	// losses counts the sessions that were lost since a write was last executed.
+	losses int
 	// opening and refreshing are the session's internal operations, while they are in progress.
 	opening, refreshing *op
 }
@@ -82,7 +84,14 @@ func (s *sessions) ensure(now env.Instant, g *group) {
 	o := s.ops.newOp(roleOpenSession)
 	o.group = g
 	g.sess.opening = o
-	s.dispatcher.dispatch(now, o)
+	if g.sess.losses < 2 {
+		s.dispatcher.dispatch(now, o)
+		return
+	}
+	// A session was evicted before its first write, so the group has more clients than sessions. If
+	// they all opened new ones at once, they would keep evicting each other (CORE-15).
+	o.backoffs = g.sess.losses - 2
+	s.dispatcher.backOff(now, o, false)
 }
 
 // findLeader makes sure that a session request is in progress. Its response identifies the group's
@@ -160,6 +169,7 @@ func (s *sessions) schedule(g *group) { s.keepAlives.set(&g.keepAlive, s.keepAli
 func (s *sessions) noteWrite(now env.Instant, o *op) {
 	if g := o.group; o.seq != 0 && o.session == g.sess.id {
 		g.sess.refreshed = now
+		g.sess.losses = 0
 		s.schedule(g)
 	}
 }
@@ -181,6 +191,7 @@ func (s *sessions) lose(now env.Instant, g *group, id uint64) {
 		return
 	}
 	g.sess.id, s.windows.changed = 0, true
+	g.sess.losses++
 	if keepAlive := g.sess.refreshing; keepAlive != nil {
 		s.drop(keepAlive)
 	}

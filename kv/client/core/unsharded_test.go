@@ -154,5 +154,5 @@ func TestUnshardedCoreDoesWhatItAlwaysDid(t *testing.T) {
 			p.take()
 		}
 	}
-	require.Equal(t, "f802e9cbc0a20139", fmt.Sprintf("%x", digest.Sum64()))
+	require.Equal(t, "e8d2a187137b2eb1", fmt.Sprintf("%x", digest.Sum64()))
 }
