@@ -97,9 +97,12 @@ func (q *request) rejectLevel(need requirement, level uint64) {
 // mayHaveMissedUpgrade reports whether the group of a replica that does not lead may have a level
 // that the replica lacks. An upgrade waits until all nodes in service have accepted it (NODE-17).
 // It does not wait for a node that is not added yet, or that was removed, perhaps without its
-// knowledge. Only a member that hears from a leader knows that it is in service.
+// knowledge. Only a member that hears from a leader knows that it is in service. The first level of
+// an unsharded cluster does not wait for a late member either, which then receives no writes.
 func (q *request) mayHaveMissedUpgrade(need requirement) bool {
 	r := q.replica.Raft()
 	inService := r.Leader() != 0 && r.Configuration().Contains(uint64(r.ID()))
-	return !inService || q.AcceptedLevel() >= need.level
+	unwritten, _ := q.replica.Unwritten()
+	mayBeLate := unwritten && !q.cfg.sharded()
+	return !inService || mayBeLate || q.AcceptedLevel() >= need.level
 }
