@@ -144,7 +144,7 @@ func TestLostSessionMovesOnlySettledWrites(t *testing.T) {
 	s.idle()
 }
 
-// CORE-15: a lost session is replaced at once, unless the previous one was lost too before any write.
+// CORE-15: a lost session is replaced at once, unless no write has succeeded since the last loss.
 func TestEvictedSessionsAreReopenedWithABackoff(t *testing.T) {
 	s := withSession(t, 1, nil)
 	reopen := func(id uint64) {
