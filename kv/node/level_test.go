@@ -42,16 +42,24 @@ func TestOnlyReadyNodesAreAdded(t *testing.T) {
 }
 
 // Goal: a follower gives a stale read no permanent error because of its own feature level, which
-// may be outdated, unless it has a leader and its node was never ready for the required level.
+// may be outdated, unless it has a leader, has applied a write, and was never ready for that level.
 func TestFollowerLeavesRejectionsForTheLevelToTheLeader(t *testing.T) {
 	read := func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_KEYSPACE_READ, Stale: true} }
 	follower := newRig(t, 3)
 	follower.expect(kvpb.Code_NOT_LEADER, read()) // It may have been removed.
 	follower.depose()
+	follower.expect(kvpb.Code_NOT_LEADER, read()) // The cluster may have begun without it.
+	follower.lead().call(putting("k", "v"))
+	follower.settle()
+	follower.acceptAll()
+	follower.depose()
 	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, follower.expect(kvpb.Code_INVALID, read()).Reason)
 	follower.cfg.Limits.MaxLevel = feature.LevelKeyspaces
 	require.NoError(t, follower.start())
+	follower.settle()
 	follower.depose()
+	unwritten, _ := follower.n.Replica(TheGroup).Unwritten()
+	require.False(t, unwritten)
 	follower.expect(kvpb.Code_NOT_LEADER, read())
 	resp := leaderAt(t, feature.LevelKeyspaces-1).expect(kvpb.Code_INVALID, read())
 	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, resp.Reason)
