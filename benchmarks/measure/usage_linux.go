@@ -24,9 +24,13 @@ type usage struct {
 }
 
 func readUsage(servers []*process, dir string) usage {
-	u := usage{at: time.Now(), clientCPU: processCPU(os.Getpid()), allCPU: machineCPU(), flushes: diskFlushes(dir)}
+	u := usage{at: time.Now(), allCPU: machineCPU(), flushes: diskFlushes(dir)}
+	// The children of this process are the servers, so their time is not the clients'.
+	u.clientCPU, _ = processCPU(os.Getpid())
 	for _, s := range servers {
-		u.serverCPU += processCPU(s.cmd.Process.Pid)
+		// Redis forks a child to rewrite its log.
+		own, children := processCPU(s.cmd.Process.Pid)
+		u.serverCPU += own + children
 	}
 	return u
 }
@@ -64,10 +68,12 @@ func storedMB(nodes []Node) float64 {
 	return largest
 }
 
-func processCPU(pid int) float64 {
+// processCPU returns the CPU seconds of a process, and those of its children that have ended.
+func processCPU(pid int) (own, children float64) {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, rest, _ := strings.Cut(string(stat), ") ") // the name before it may contain spaces
-	return sum(strings.Fields(rest), 11, 12) / ticksPerSecond
+	fields := strings.Fields(rest)
+	return sum(fields, 11, 12) / ticksPerSecond, sum(fields, 13, 14) / ticksPerSecond
 }
 
 // machineCPU does not count idle time and waiting for disks.
