@@ -43,17 +43,21 @@ func (d *Dialog) contendForKey(ctx context.Context) {
 		kinds = append(kinds, func(caller *Dialog) { caller.keySteps()[i].Do(ctx) })
 	}
 	var sockets []*socket
+	// A command with a mistake may copy or move the key to another one, whose value then depends on
+	// the order too. The audit therefore reads each key that a command names.
+	words := []string{key}
 	for _, name := range commandNames {
 		if strings.HasPrefix(syntaxes[name], "key") && name != "WATCH" {
 			kinds = append(kinds, func(caller *Dialog) {
 				if s := caller.dialRedis(ctx); s != nil {
 					sockets = append(sockets, s)
-					s.collect(name)
+					words = append(words, s.collect(name)...)
 				}
 			})
 		}
 	}
-	d.play(ctx, focus{key: key, leases: []string{d.idleLease(ctx)}}, kinds, func(auditor *Dialog) { auditor.readBack(ctx, []string{key}) })
+	audit := func(auditor *Dialog) { auditor.readBack(ctx, d.keysIn(words)) }
+	d.play(ctx, focus{key: key, leases: []string{d.idleLease(ctx)}}, kinds, audit)
 	for _, s := range sockets {
 		s.close()
 	}

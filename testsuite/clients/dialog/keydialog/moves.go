@@ -50,9 +50,10 @@ func collectStore[In, Out proto.Message](d *Dialog, name string, method storeMet
 	return collectCall(d, name, in, predict, func(ctx context.Context) (Out, result) { return invoke(ctx, store, method, in) })
 }
 
-// collect adds the moves for a Redis command in any form.
-func (s *socket) collect(name string) {
+// collect adds the moves for a Redis command in any form, and returns the words that they send.
+func (s *socket) collect(name string) (words []string) {
 	for _, cmd := range s.inAnyForm(s.drawCommand(name)) {
+		words = append(words, cmd...)
 		var reply any
 		send := func(ctx context.Context) string {
 			_, _ = s.conn.Write(AppendCommand(nil, cmd...)) // The reader notices an error.
@@ -74,6 +75,7 @@ func (s *socket) collect(name string) {
 		}
 		s.focus.moves = append(s.focus.moves, &move{Send: send, Steps: []func(*Dialog) []*Dialog{check}})
 	}
+	return words
 }
 
 func (d *Dialog) collectRevocation() {

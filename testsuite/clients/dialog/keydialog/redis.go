@@ -200,14 +200,20 @@ func (c *connection) inAnyForm(cmds ...command) []command {
 // readBack returns commands that read the keys that others have named. In a random sequence, a
 // later write usually hides a wrong effect before anything has read it.
 func (c *connection) readBack(cmds []command) (reads []command) {
-	var keys []string
-	for _, word := range slices.Concat(cmds...) {
-		if strings.HasPrefix(word, c.Prefix) && !slices.Contains(keys, word) {
-			keys = append(keys, word)
-			reads = append(reads, command{"GET", word}, command{"PTTL", word})
-		}
+	for _, key := range c.keysIn(slices.Concat(cmds...)) {
+		reads = append(reads, command{"GET", key}, command{"PTTL", key})
 	}
 	return reads
+}
+
+// keysIn returns the words that are keys of the dialog, each once.
+func (d *Dialog) keysIn(words []string) (keys []string) {
+	for _, word := range words {
+		if strings.HasPrefix(word, d.Prefix) && !slices.Contains(keys, word) {
+			keys = append(keys, word)
+		}
+	}
+	return keys
 }
 
 // RandomPipeline sends one pipeline of random commands.
