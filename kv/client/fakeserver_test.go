@@ -120,6 +120,8 @@ func (s *fakeStore) apply(op *kvpb.Op) *kvpb.OpResult {
 		delete(s.data, string(op.Key))
 		s.lastDelete = s.index
 		return &kvpb.OpResult{Found: now.Found, Applied: now.Found}
+	case kvpb.OpKind_END_LEASE: // its key only selects the partition
+		return &kvpb.OpResult{Applied: true}
 	case kvpb.OpKind_INCREMENT:
 		n, _ := strconv.ParseInt("0"+string(now.Value), 10, 64)
 		value = strconv.FormatInt(n+op.Delta, 10)

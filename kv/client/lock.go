@@ -57,7 +57,7 @@ const (
 // Lock waits until ctx ends, even beyond Config.RequestTimeout and through outages of any length.
 // If the client's lease expires or its key is removed in the meantime, it rejoins at the end of the
 // queue. If ctx ends while another client is ahead, the error wraps both ErrLocked and the
-// context's error.
+// context's error. If the cluster has no room for the client's key, the error wraps ErrNoSpace.
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	return c.acquire(ctx, name, o, false)
 }

@@ -102,7 +102,6 @@ func (l *lockClient) acquire(ctx context.Context, final bool) error {
 	})
 	if err != nil {
 		permanent := errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrAccessDenied) || errors.Is(err, client.ErrInvalid)
-		permanent = permanent || needsUpgrade(err) // not ErrInvalid if an earlier attempt had an unknown outcome
 		if waiting.Err() == nil && !expired(waiting) && !permanent && !(try && errors.Is(err, client.ErrLocked)) {
 			l.wrong("gave-up", "it stopped waiting before its deadline: %v", err)
 		}

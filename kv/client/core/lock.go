@@ -211,9 +211,13 @@ func (l *Lock) ValidUntil() env.Instant { return l.lease.end() }
 
 // CanRequeue reports whether a client whose wait for a lock ended with err should join the queue
 // again, with a new Lock and lease. That is the case after an outage, or if its key was removed.
+//
+// It is also the case if a node rejected a write after an attempt that got no response. The outcome
+// is then unknown, and only a new write either succeeds or is certainly rejected.
 func CanRequeue(err error) bool {
 	if failed, ok := errors.AsType[*Error](err); ok {
-		return !failed.permanent()
+		undecided := failed.Reason == ReasonInvalid && failed.Outcome == Unknown
+		return undecided || !failed.permanent()
 	}
 	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLockKeyLost)
 }

@@ -114,5 +114,6 @@ func TestWaitersRequeueUnlessTheFailureIsPermanent(t *testing.T) {
 	require.True(t, CanRequeue(&Error{Outcome: Unknown, Reason: ReasonDeadline}))
 	for _, reason := range []Reason{ReasonInvalid, ReasonClosed, ReasonWrongCluster, ReasonRefused} {
 		require.False(t, CanRequeue(&Error{Outcome: Failed, Reason: reason}), reason)
+		require.Equal(t, reason == ReasonInvalid, CanRequeue(&Error{Outcome: Unknown, Reason: reason}), reason)
 	}
 }
