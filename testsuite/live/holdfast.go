@@ -78,7 +78,7 @@ func (h *Holdfast) Begin(ctx context.Context) error {
 	}
 	if h.cfg.Partitions > 0 {
 		err := await(ctx, "all partitions to be created", func() (bool, error) {
-			p, err := h.Placement(ctx)
+			_, p, err := h.driver(ctx)
 			return err == nil && len(p.Groups) == int(p.Partitions)+1, err
 		})
 		if err != nil {

@@ -9,13 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Placement asks the running nodes until the one that drives the placement answers.
-func (c *Cluster) Placement(ctx context.Context) (*kvpb.PlacementResponse, error) {
-	_, resp, err := c.driver(ctx)
-	return resp, err
-}
-
-// driver also returns the node that drives the placement.
+// driver asks each running node once, and returns the one that drives the placement, with its
+// table. Callers must poll: a healthy cluster has no driver while it hands over the leadership of
+// the metadata group.
 func (c *Cluster) driver(ctx context.Context) (uint64, *kvpb.PlacementResponse, error) {
 	last := errors.New("no node runs")
 	for _, id := range c.Up() {
@@ -35,8 +31,15 @@ func (c *Cluster) askPlacement(ctx context.Context, id uint64) (*kvpb.PlacementR
 
 // AtRest waits until all partitions are on exactly these nodes, and nothing moves.
 func (c *Cluster) AtRest(ctx context.Context, on ...uint64) error {
-	return await(ctx, fmt.Sprintf("all partitions to be on nodes %v", on), func() (bool, error) {
-		p, err := c.Placement(ctx)
+	_, err := c.PlacementAtRest(ctx, on...)
+	return err
+}
+
+// PlacementAtRest is like AtRest, and returns the table that has ended the wait.
+func (c *Cluster) PlacementAtRest(ctx context.Context, on ...uint64) (*kvpb.PlacementResponse, error) {
+	var table *kvpb.PlacementResponse
+	err := await(ctx, fmt.Sprintf("all partitions to be on nodes %v", on), func() (bool, error) {
+		_, p, err := c.driver(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -55,8 +58,10 @@ func (c *Cluster) AtRest(ctx context.Context, on ...uint64) error {
 		if len(used) != len(on) {
 			return false, fmt.Errorf("the partitions are on nodes %v", used)
 		}
+		table = p
 		return true, nil
 	})
+	return table, err
 }
 
 // settled says which partition does not exist yet, or is moving, according to the driver.

@@ -49,8 +49,7 @@ func TestUpgradedClusterChangesReplicasUnderAReleasedClient(t *testing.T) {
 		require.Zero(t, exit.Code, exit)
 	}
 	requireReplicas := func(n int) {
-		require.NoError(t, c.AtRest(ctx, c.Ids()...))
-		p, err := c.Placement(ctx)
+		p, err := c.PlacementAtRest(ctx, c.Ids()...)
 		require.NoError(t, err)
 		for _, g := range p.Groups {
 			require.True(t, g.Metadata || len(g.Holds) == n, "%v", g)
