@@ -136,3 +136,54 @@ func TestWaitingLargeWritesGetTruthfulResponses(t *testing.T) {
 		require.Equal(t, kvpb.Code_OUTCOME_UNKNOWN, proposed.code())
 	}
 }
+
+// Goal: NODE-16, a partition that completes no write does not hold up the large writes of the
+// others, and starts no more of its own. Method: withhold the job that applies its first write.
+func TestStuckPartitionDoesNotBlockLargeWritesOfOthers(t *testing.T) {
+	r := formed(t, 2)
+	put := func(partition uint64) *call {
+		req := putting(r.keyOf(partition), strings.Repeat("x", r.cfg.Large.Bytes))
+		req.TimeoutMs = 60_000
+		return r.call(req)
+	}
+	stuck := put(1)
+	r.turn()
+	release := r.withholdApply()
+	proposed := r.n.Replica(1).Raft().LastIndex()
+	behind, other := put(1), put(2)
+
+	r.pass(500 * time.Millisecond)
+	require.Empty(t, other.responses, "the first write may only be slow")
+	r.pass(time.Second)
+	require.Equal(t, kvpb.Code_OK, other.code())
+	next := put(2)
+	r.pass(10 * time.Millisecond)
+	require.Equal(t, kvpb.Code_OK, next.code(), "later writes do not wait again")
+	require.Empty(t, stuck.responses)
+	require.Equal(t, proposed, r.n.Replica(1).Raft().LastIndex())
+	require.Greater(t, r.armed, r.now, "the write that still waits must not keep the loop busy")
+
+	release()
+	r.pass(time.Second)
+	require.Equal(t, []kvpb.Code{kvpb.Code_OK, kvpb.Code_OK}, codes([]*call{stuck, behind}))
+	require.Zero(t, r.n.front.Usage().LargeBytes)
+}
+
+// withholdApply runs the other jobs until there is one on an apply lane, and keeps that one from
+// running until release is called.
+func (r *rig) withholdApply() (release func()) {
+	for range 100 {
+		for lane := range env.NumLanes {
+			if lane.Kind() != env.LaneApply {
+				r.run(lane)
+			} else if jobs := r.jobs[lane]; len(jobs) > 0 {
+				r.jobs[lane] = nil
+				return func() { r.jobs[lane] = append(jobs, r.jobs[lane]...) }
+			}
+		}
+		r.now = r.now.Add(time.Millisecond)
+		r.n.Tick()
+	}
+	require.Fail(r.t, "the node has submitted no apply job")
+	return nil
+}
