@@ -192,9 +192,7 @@ go_test_race() (
 	# In Go 1.26, all threads that run timers of a synctest bubble share one context of the detector,
 	# which then crashes now and then. Go 1.27 has a context for each processor.
 	[[ $(release_of "$(go env GOVERSION)") != 1.26 ]] || use_go 1.27.5
-	# The timeout only ends a test that hangs. With the detector, the tests of kv/server at their
-	# full size take half an hour on 2 busy cores.
-	CGO_ENABLED=1 go_test -race -timeout=90m -exec "$for_programs" "$@"
+	CGO_ENABLED=1 go_test -race -exec "$for_programs" "$@"
 )
 
 # use_schedule makes the following tests in virtual time repeat exactly, with the given schedule.
