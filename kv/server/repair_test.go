@@ -1,6 +1,8 @@
 package server
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -178,12 +180,13 @@ func TestAClusterOutlastsDisksThatAllFailForAWhile(t *testing.T) {
 				mend()
 			}
 		})
+		// A key at the edge of the data can share a block with the state that a node reads when it
+		// starts. That block is in the cache, so reading the key would not touch the disk.
+		keys := slices.Sorted(maps.Keys(d.accepted))
+		cold := keys[len(keys)/2]
 		began := time.Now()
-		for key := range d.accepted {
-			_, _, err := d.native.Increment(t.Context(), []byte(key), 1) // Every replica has to read the key.
-			require.ErrorContains(t, err, "integer")
-			break
-		}
+		_, _, err := d.native.Increment(t.Context(), []byte(cold), 1) // Every replica has to read the key.
+		require.ErrorContains(t, err, "integer")
 		require.GreaterOrEqual(t, time.Since(began), longEnough)
 		for id := range d.members {
 			d.keepsDamage(id)
