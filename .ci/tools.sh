@@ -9,8 +9,10 @@ if [[ ${1-} != --step ]]; then
 	GOFLAGS+=' -timeout=30m' # a step in the background can wait long for the CPU
 	# The cache of test results does not know the sources of the programs that tests build.
 	if in_ci; then GOFLAGS+=' -count=1'; fi
-	# By default each process with the race detector sleeps for a second before it exits.
-	export GORACE="atexit_sleep_ms=0 ${GORACE-}"
+	# By default each process with the race detector sleeps for a second before it exits. It
+	# also maps new shadow memory for each large allocation, and the page faults that follow cost
+	# more than clearing the old memory does.
+	export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=$((16 << 20)) ${GORACE-}"
 fi
 
 # Each package from conda-forge is installed in a directory of its own below this one.
