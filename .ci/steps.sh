@@ -67,14 +67,19 @@ step_programs() { # install the programs that tests need, while the compiler wor
 # race_test runs the race detector: race_test SIZE PACKAGES. Of ./testsuite it takes only the
 # in-process seeds, since its other tests are simulations.
 race_test() {
-	local size=$1 packages status=0
+	local size=$1 packages others status=0
 	require_c_compiler || return "$SKIP"
 	provide_for_tests
 	[[ -z ${RACE_SKIP-} ]] || skip "the tests that match RACE_SKIP=$RACE_SKIP"
-	packages=$(without ./testsuite <<<"$2")
-	# shellcheck disable=SC2086 # It is a list.
-	[[ -z $packages ]] || HOLDFAST_TESTS=$size go_test_race -skip "${RACE_SKIP-}" $packages || status=1
-	[[ $packages == "$2" ]] || HOLDFAST_TESTS=$size go_test_race -run 'TestChaos(InProcess|Dialogs)' ./testsuite || status=1
+	others=$(without ./testsuite <<<"$2" | without ./kv/server)
+	# The tests of kv/server can keep all processors busy. Beside other packages they take twice as
+	# long, and come close to their timeout.
+	for packages in "$(among_lines ./kv/server <<<"$2")" "$others"; do
+		# shellcheck disable=SC2086 # It is a list.
+		[[ -z $packages ]] || HOLDFAST_TESTS=$size go_test_race -skip "${RACE_SKIP-}" $packages || status=1
+	done
+	packages=$(among_lines ./testsuite <<<"$2")
+	[[ -z $packages ]] || HOLDFAST_TESTS=$size go_test_race -run 'TestChaos(InProcess|Dialogs)' ./testsuite || status=1
 	return $status
 }
 
